@@ -44,7 +44,7 @@ import { askForProof } from './transfers/proof/asker.ts';
 
 export interface DataPlaneOptions {
   readonly ports: DataPlanePorts;
-  /** null: on every address; port 0: any free one. */
+  /** The listen address. null means every address, and port 0 any free port. */
   readonly listen: Address | null;
   readonly keptPort: KeptPort;
   readonly limits: TransferLimits;
@@ -78,7 +78,7 @@ const ONCE_BACK = 'what was fetched is kept, and the download goes on if that ch
 
 class PeerDataPlane implements DataPlane {
   readonly #resources;
-  /** Also for the range reader. */
+  /** The context of fetches, which the range reader shares. */
   readonly fetching: FetchContext;
   readonly #downloading: DownloadContext;
   readonly listenPort: ListenPort;
@@ -247,7 +247,7 @@ class PeerDataPlane implements DataPlane {
     this.#reversalResponder.answer(call);
   }
 
-  /** The folder downloads that a command about this file means: none while a person downloads it too. */
+  /** Returns the folder downloads that a command about this file applies to: none while the user downloads it too. */
   #stagedOf(file: FileRef): StagedDownload[] {
     return this.#manager.isFetching(file) ? [] : this.#staged.find(file);
   }

@@ -42,7 +42,7 @@ import { listenPrivately } from './socket/listen.ts';
 import { proxyHandlers } from './status/proxy.ts';
 import { statusHandlers } from './status/status.ts';
 
-/** Concurrent clients. A user's scripts stay far below this. */
+/** The maximum number of concurrent clients. A user's scripts stay far below this. */
 const CONNECTIONS_MAX = 1_000;
 
 type Connection = RpcConnection<Record<never, never>, ControlApi, typeof controlHelloSchema>;
@@ -51,7 +51,7 @@ export class ControlServer {
   readonly #context: ControlContext;
   readonly #handlers: Omit<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket' | ReadMethod>;
   readonly #server = this.#createServer();
-  /** See after-logout.ts. */
+  /** Serves the fallback socket in the data directory (after-logout.ts). */
   readonly #secondServer = this.#createServer();
   #stopChecks = (): void => {};
   readonly #connections = new Set<Connection>();
@@ -61,7 +61,7 @@ export class ControlServer {
   #pipe: Pipe | null = null;
   #isEnding = false;
 
-  /** @param onStopAsked ends the process. */
+  /** @param onStopAsked shuts the process down. */
   constructor(context: ControlContext, log: Logger, onStopAsked: () => void) {
     this.#onStopAsked = onStopAsked;
     this.#context = context;
@@ -97,7 +97,10 @@ export class ControlServer {
     });
   }
 
-  /** @throws MtError ADDRESS_IN_USE when another daemon answers there, PERMISSION when the directory is open to others. */
+  /**
+   * Binds the control socket.
+   * @throws MtError ADDRESS_IN_USE if another daemon listens there, PERMISSION if the directory is open to others.
+   */
   async listen(): Promise<void> {
     const { socket, dataDir } = this.#context.about;
     this.#pipe = await listenPrivately(this.#server, socket, this.#log).catch((error: unknown) => {
@@ -109,7 +112,10 @@ export class ControlServer {
     this.#stopChecks = await outliveLogout(sockets, process.env, this.#log);
   }
 
-  /** The client that requested the shutdown stays connected, and sees the process end when its socket closes. */
+  /**
+   * Stops listening and closes the connections. The client that requested the shutdown stays connected, so that its
+   * socket closes only when the process exits.
+   */
   async close(): Promise<void> {
     this.#stopChecks();
     this.#secondServer.close();
@@ -125,7 +131,7 @@ export class ControlServer {
     return server;
   }
 
-  /** Handlers that concern the process itself. */
+  /** Returns the handlers that concern the process itself. */
   #processHandlers(end: () => void): Pick<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket'> {
     return {
       stop_daemon: () => {
@@ -163,7 +169,10 @@ export class ControlServer {
   }
 }
 
-/** Reports a full disk under the daemon's own state as such, not as INTERNAL, since the user can fix it. */
+/**
+ * Wraps handlers so that a full disk under the daemon's own state is DISK_FULL rather than INTERNAL, since the user can
+ * fix it.
+ */
 function reportingDiskFull<H extends object>(handlers: H): H {
   const each = Object.entries(handlers) as [string, (params: never, call: never) => unknown][];
   const saying = each.map(([name, handler]) => [

@@ -1,10 +1,11 @@
-// The composition root of the gateway: the only part of the product that faces browsers on other computers. SECURITY.md has its promises.
+// The composition root of the gateway: the only part of the product that faces browsers on other computers. SECURITY.md
+// has its promises.
 //
 //   http/ ──▶ access/ ──▶ trackers            a browser's session or a link's pass: the trackers decide every request
 //     ├─────▶ reader ──▶ peers/ ──▶ holders   downloads
 //     └─────▶ spool/ ◀── peers/ ◀── members   uploads, until another computer has them
 //
-// dav/ answers WebDAV with the same parts as http/.
+// dav/ serves WebDAV with the same parts as http/.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -53,17 +54,22 @@ import { Spool, type Upload } from './spool/spool.ts';
 import { recordStranded } from './spool/stranded.ts';
 import { sweepStaged } from './spool/sweep.ts';
 
-/** The gateway says that it is ready once links can be made and it has asked for its certificate, or after this long. */
+/**
+ * The gateway reports readiness once links can be made and it has tried to get its certificate, or after this timeout.
+ */
 const ANNOUNCE_MS_MAX = 8_000;
 
 export interface RunningGateway {
   readonly url: string;
   readonly port: number;
-  /** What its operator must do because it could not take port 443. */
+  /** Instructions for the administrator if the gateway could not bind port 443. */
   readonly notice: string | undefined;
-  /** The one in use now; null for plain HTTP. */
+  /** Returns the certificate in use, or null for plain HTTP. */
   certificate(): Certificate | null;
-  /** Resolves once its address is recorded at the trackers and its certificate is issued, or they cannot be for now. */
+  /**
+   * Resolves once the gateway's URL is recorded at the trackers and its certificate is issued, or these have failed for
+   * now.
+   */
   readonly announced: Promise<unknown>;
   readonly server: HttpServer;
   readonly presence: Presence;
@@ -75,7 +81,10 @@ export interface RunningGateway {
   close(): Promise<void>;
 }
 
-/** Resolves once it listens, even if no tracker is reachable. @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, PERMISSION … */
+/**
+ * Starts the gateway. Resolves once it listens, even if no tracker is reachable.
+ * @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, PERMISSION …
+ */
 export async function startGateway(
   args: GatewayArguments,
   packages: PackageDirectory | null,
@@ -191,7 +200,7 @@ export async function startGateway(
   };
 }
 
-/** The host in the gateway's address. */
+/** Returns the host of the gateway's URL. */
 function publicHostOf({ url, listen }: GatewayArguments): string {
   if (url !== null) return new URL(url).hostname.replace(/^\[|\]$/g, '');
   const isEvery = listen === null || isWildcard(listen.host);

@@ -99,11 +99,11 @@ const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 export interface DaemonArguments {
   readonly help: boolean;
   readonly version: boolean;
-  /** Port 0: any free one. null: every address of this computer. */
+  /** The peer listener's address. Port 0 means any free port; null means every address of this computer. */
   readonly listen: Address | null;
   /** An external address that the daemon cannot discover; null if none. */
   readonly announce: Address | null;
-  /** Whether to ask the router to forward the port (NAT-PMP). */
+  /** Whether to request a port mapping from the router (NAT-PMP). */
   readonly mapPort: boolean;
   readonly trackerInfoFile: string;
   readonly dataDir: string;
@@ -113,20 +113,21 @@ export interface DaemonArguments {
   /** Bytes per second; 0 is unlimited. With null, the last value set by `mt limits` applies. */
   readonly uploadLimit: number | null;
   readonly downloadLimit: number | null;
-  /** 0: any free one; null: no monitoring. */
+  /** The monitoring port: 0 for any free port, null for no monitoring. */
   readonly metricsPort: number | null;
   readonly scrub: { readonly bytesPerS: number; readonly intervalMs: number };
   readonly connections: AdmissionLimits;
   readonly detach: boolean;
   /** The top folder, if this is the store of `mt server`. */
   readonly storeDirectory: string | null;
-  /** What the next start without arguments needs to know (last-start.ts). */
+  /** The record from which a later start without arguments repeats this one (last-start.ts). */
   readonly start: Omit<LastStart, 'at'>;
   /** The output of --print-config, or null without that flag. */
   readonly config: string | null;
 }
 
 /**
+ * Merges the command line, the environment and the configuration file into validated arguments.
  * @throws MtError USAGE or INVALID_ARGUMENT, naming the argument; PATH_NOT_FOUND or PERMISSION for a configuration
  * file.
  */
@@ -178,8 +179,8 @@ function placesOf(positionals: readonly string[]): FlagValues {
 }
 
 /**
- * If no tracker is configured, falls back to the last start's arguments, then to the invitation being joined
- * (cli/client/joining.ts), then to a tracker of this user.
+ * Loads the settings. If no tracker is configured, falls back to the last start's arguments, then to the invitation
+ * being joined (cli/client/joining.ts), then to a tracker of this user.
  */
 function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof typeof OPTIONS> {
   const request = { program: 'mt-peerd', table: OPTIONS, flags, env };
@@ -195,7 +196,10 @@ function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<
   return loadSettings({ ...request, flags: { ...flags, config }, last: { ...last.options, ...places } });
 }
 
-/** The store has its own file and variables. Whoever binds the member's daemon to one address means to keep others away, so the store follows. */
+/**
+ * Loads the store's settings, from its own file and variables. By default the store binds to the same host as the
+ * member's daemon, because that binding is meant to restrict access.
+ */
 function loadForStore(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof typeof OPTIONS> {
   const request = { program: 'mt-store', table: OPTIONS, flags, env };
   const settings = loadSettings(request);
@@ -205,7 +209,10 @@ function loadForStore(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof
   return loadSettings({ ...request, last: { address: formatAddress({ host, port: 0 }) } });
 }
 
-/** The options that the configuration file does not supply, except the addresses, which are stored separately. */
+/**
+ * Returns the options that come from neither the configuration file nor a default. The data directory and the socket
+ * are left out, because they are stored separately.
+ */
 function toldOptions(settings: Settings<keyof typeof OPTIONS>): Record<string, string> {
   const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
   const isTold = (name: (typeof names)[number]) => !['file', 'default'].includes(settings.from(name));
@@ -221,7 +228,7 @@ function readAddresses(settings: Settings): { listen: Address | null; announce: 
   return { listen, announce };
 }
 
-/** The settings that SIGHUP reloads. */
+/** Parses the settings that SIGHUP reloads. */
 function readReloadable(settings: Settings) {
   return {
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
@@ -255,7 +262,7 @@ function shownConfig(settings: Settings, args: Omit<DaemonArguments, 'config' | 
 }
 
 /**
- * Milliseconds from `30d`, `12h`, `90m`, `10s`, `0`.
+ * Parses `30d`, `12h`, `90m`, `10s` or `0` into milliseconds.
  * @throws MtError INVALID_ARGUMENT
  */
 function parseDuration(name: string, text: string): number {

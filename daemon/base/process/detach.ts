@@ -43,7 +43,7 @@ export async function detach(dataDir: string): Promise<void> {
   process.exit(0);
 }
 
-/** The error for a daemon that exited without a message, as on a full disk. */
+/** Returns the error for a daemon that exited without a message, as on a full disk. */
 function silentEnd(log: string): MtError {
   return new MtError(
     'DISK_FULL',

@@ -14,9 +14,9 @@ const lastStartSchema = v.object({
   at: countSchema,
   data_dir: v.string(),
   socket: v.string(),
-  /** The configuration file that was named; null: none. */
+  /** The configuration file given with --config, or null. */
   config: v.nullable(v.string()),
-  /** As on a command line, paths absolute. */
+  /** The options in their command-line form, with absolute paths. */
   options: v.record(v.string(), v.string()),
 });
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
@@ -30,8 +30,8 @@ export function noteStart(env: NodeJS.ProcessEnv, start: LastStart): void {
 }
 
 /**
- * The recorded start of the daemon with this data directory or socket. If neither is named, that of the daemon at the
- * default socket, or else the most recent one. An unknown socket selects the default data directory.
+ * Returns the recorded start of the daemon with this data directory or socket. If neither is given, prefers the daemon
+ * at the default socket, then the most recent start. An unknown socket selects the default data directory.
  * @returns null if there is no record.
  */
 export function readLastStart(

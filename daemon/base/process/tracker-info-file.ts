@@ -4,7 +4,7 @@ import { parseTrackerInfo, type TrackerInfo } from '../../../codec/auth/tracker-
 import { MtError } from '../../../codec/errors.ts';
 import { decodeText } from '../../../codec/text/typed-text.ts';
 
-/** @throws MtError INVALID_TRACKER_INFO */
+/** Reads and parses the file. @throws MtError INVALID_TRACKER_INFO */
 export function readTrackerInfo(path: string): TrackerInfo {
   let text: string;
   try {

@@ -2,8 +2,8 @@
 import * as fastq from 'fastq';
 
 /**
- * Jobs start in the order of the items. After a failure no further job starts, and the first error is thrown once the running jobs have
- * ended, so that none of them writes after the caller has cleaned up.
+ * Runs `job` for each item in order, with bounded concurrency. After a failure no further job starts. The first error
+ * is thrown once the running jobs have finished, so that no job writes after the caller has cleaned up.
  * @param job gets a worker number below `concurrency` that no other running job has, to pick a reusable buffer.
  */
 export async function forEachConcurrently<T>(

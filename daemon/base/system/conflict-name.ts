@@ -2,7 +2,7 @@
 import { pathProblem } from '../../../codec/group-path.ts';
 
 const CONFLICT = /^(.*[^/]) \(([A-Za-z0-9][A-Za-z0-9._-]*) \d{4}-\d\d-\d\d(?: \d+)?\)(\.[^./]*)?$/s;
-/** A longer ending is part of the name, and may be shortened with it. */
+/** A longer extension counts as part of the name, and may be shortened with it. */
 const EXTENSION_LENGTH_MAX = 16;
 
 export interface ConflictAuthor {
@@ -11,7 +11,7 @@ export interface ConflictAuthor {
   readonly date: string;
 }
 
-/** The first conflict name of `path` that `isTaken` does not reject. The name is shortened if the path would be too long. */
+/** Returns the first conflict name of `path` that is not taken. The name is shortened if the path would be too long. */
 export function conflictName(
   path: string,
   { userId, date }: ConflictAuthor,
@@ -30,8 +30,9 @@ export function conflictName(
 }
 
 /**
- * The path of which this one is a conflict copy; null if it is none.
- * @param publisher of the file, if known. It tells a conflict copy from a name such as `plan (draft 2026-12-25).txt`.
+ * Returns the path of a conflict copy's original, or null if `path` is not a conflict copy.
+ * @param publisher the file's publisher, if known. It distinguishes a conflict copy from a name such as `plan (draft
+ * 2026-12-25).txt`.
  */
 export function originalOf(path: string, publisher?: string): string | null {
   const match = path.includes(' (') ? CONFLICT.exec(path) : null;

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import type { Address } from '../../../codec/ids.ts';
 
-/** @throws when nobody answers, or `signal` aborts. */
+/** Opens a TCP connection, optionally from a given local address. @throws if connecting fails or `signal` aborts. */
 export function connectTcp(to: Address, signal: AbortSignal, from?: Address): Promise<Socket> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(signal.reason);

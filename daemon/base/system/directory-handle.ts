@@ -72,7 +72,8 @@ export class DirectoryHandle implements DirectoryIdentity {
    * Reopens a directory. A different inode, or a symlink, is accepted only where no other user could have put it there:
    * users move their directories, and inode numbers change with a restore or, on some file systems, a remount.
    * @param inode null if unknown. The path must then contain no symlink at all.
-   * @param isUnproven the caller cannot tell by its content whether it is the right directory. A symlink must then lead to the same inode.
+   * @param isUnproven the caller cannot recognise the directory by its content. A symlink must then lead to the same
+   * inode.
    * @throws as `open`; MtError PATH_NOT_FOUND if it is a different directory.
    */
   static async again(
@@ -94,8 +95,8 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * The path to pass to node:fs for a name in this directory. A symlink of that name is followed unless the call forbids
-   * it.
+   * Returns the path to pass to node:fs for a name in this directory. A symlink of that name is followed unless the
+   * call forbids it.
    */
   at(name: string): string {
     return `${this.root}/${name}`;
@@ -115,7 +116,8 @@ export class DirectoryHandle implements DirectoryIdentity {
 
   /**
    * Opens a subdirectory, following no symlink.
-   * @param relative names with `/` between them. @throws NodeJS.ErrnoException: ENOTDIR when it is none, or a symlink to one.
+   * @param relative names with `/` between them.
+   * @throws NodeJS.ErrnoException: ENOTDIR for anything but a directory, including a symlink to a directory.
    */
   async enter(relative: string): Promise<DirectoryHandle> {
     const slash = relative.lastIndexOf('/');
@@ -154,7 +156,7 @@ function takenPlace(path: string): MtError {
 /**
  * Opens a file by its recorded path, following no symlink.
  * @param path absolute, and free of symlinks when it was recorded.
- * @throws as DirectoryHandle.again and openFile
+ * @throws as DirectoryHandle.reopen and openFile
  */
 export async function openInPlace(path: string, flags: number, mode?: number): Promise<FileHandle> {
   const directory = await DirectoryHandle.again({ path: dirname(path), inode: null });
@@ -171,12 +173,12 @@ export class Descent {
   readonly #way: { readonly name: string; readonly fd: number; readonly root: string }[] = [];
   #last = '';
 
-  /** @param root of a DirectoryHandle, which stays open meanwhile. */
+  /** @param root the `root` of a DirectoryHandle, which must stay open while this resolver is in use. */
   constructor(root: string) {
     this.#root = root;
   }
 
-  /** The path to pass to node:fs for a relative path. @throws as DirectoryHandle.openFile */
+  /** Returns the path to pass to node:fs for a relative path. @throws as DirectoryHandle.openFile */
   at(relative: string): string {
     const slash = relative.lastIndexOf('/');
     return `${this.directory(relative.slice(0, Math.max(0, slash)))}/${relative.slice(slash + 1)}`;

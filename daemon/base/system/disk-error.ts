@@ -57,7 +57,10 @@ export function fileError(cause: unknown, path: string): MtError {
   }
 }
 
-/** The error for a transient read or write failure, which says nothing about the file; null for any other. */
+/**
+ * Returns the error for a transient read or write failure, which implies nothing about the file; null for other
+ * failures.
+ */
 export function transientError(cause: unknown, path: string): MtError | null {
   const code = errnoOf(cause);
   if (isUnknownError(cause))
@@ -95,30 +98,31 @@ const KNOWN: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether it is a system error that tells nothing about the file, not even that it exists. Node reports UNKNOWN for most errors of Windows,
- * from an unplugged drive to OneDrive's refusal of a link, and iCloud answers EDEADLK for a file that it has evicted.
+ * Reports whether `cause` is a system error that implies nothing about the file, not even that it exists. Node reports
+ * UNKNOWN for most Windows errors, from an unplugged drive to OneDrive's refusal of a hard link. iCloud returns EDEADLK
+ * for a file that it has evicted.
  */
 export function isUnknownError(cause: unknown): boolean {
   return isErrno(cause) && !KNOWN.has(errnoOf(cause));
 }
 
-/** The error for a failure on the daemon's own data. `what` is the start of the message. */
+/** Returns the error for a failure on the daemon's own data. `what` is the start of the message. */
 export function stateError(what: string, cause: unknown): MtError {
   const code = errnoOf(cause) || 'unknown error';
   return new MtError(isDiskFull(cause) ? 'DISK_FULL' : 'PERMISSION', `${what} (${code})`, undefined, { cause });
 }
 
-/** Whether it is a system error, such as ENOENT or EIO. */
+/** Reports whether `cause` is a system error, such as ENOENT or EIO. */
 export function isErrno(cause: unknown): boolean {
   return /^(E[A-Z0-9]+|UNKNOWN)$/.test(errnoOf(cause));
 }
 
-/** A full disk may recover, so it must not end the daemon. */
+/** Reports whether `cause` means that the disk is full. Space may be freed later, so this must not stop the daemon. */
 export function isDiskFull(cause: unknown): boolean {
   return isOutOfSpace(cause);
 }
 
-/** A `catch` handler that rethrows as `fileError`. */
+/** Returns a `catch` handler that rethrows as `fileError`. */
 export function failAt(path: string): (cause: unknown) => never {
   return (cause) => {
     throw fileError(cause, path);

@@ -1,7 +1,7 @@
 // Tests whether a path is taken, without following a symbolic link.
 import { lstat } from 'node:fs/promises';
 
-/** Also false if the path cannot be examined. */
+/** Reports whether anything exists at `path`. Also returns false if the path cannot be examined. */
 export async function exists(path: string): Promise<boolean> {
   return await lstat(path).then(
     () => true,

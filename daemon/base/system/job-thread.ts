@@ -1,4 +1,4 @@
-// A worker thread that answers jobs in order. It keeps the process alive only while a job is pending.
+// A worker thread that runs jobs in order. It keeps the process alive only while a job is pending.
 import type { Worker } from 'node:worker_threads';
 import { startThread } from '../../../codec/system/process/thread.ts';
 
@@ -6,13 +6,13 @@ import { startThread } from '../../../codec/system/process/thread.ts';
 const HEAP_DEFAULT = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 };
 
 export interface JobThreadOptions {
-  /** As in `startThread`. The worker must post one answer for each message, in order. */
+  /** The worker's name, as in `startThread`. The worker must post one response for each message, in order. */
   readonly name: string;
   readonly beside: string;
-  /** Its `workerData`. */
+  /** The worker's `workerData`. */
   readonly data?: unknown;
   readonly heap?: typeof HEAP_DEFAULT;
-  /** It ends after this long without a job. By default it lives until `close`. */
+  /** The thread exits after this long without a job. By default it runs until `close`. */
   readonly idleMsMax?: number;
 }
 
@@ -40,12 +40,16 @@ export class JobThread<Job, Answer> {
     if (idleMsMax !== undefined) this.#idle = setTimeout(closeIfIdle, idleMsMax).unref();
   }
 
-  /** A thread that has ended is never restarted, because the state that jobs left in it is gone. */
+  /** Whether the thread still runs. It is never restarted, because the state that jobs left in it would be gone. */
   get isAlive(): boolean {
     return this.#ended === null;
   }
 
-  /** @param cost in the caller's unit, for `load`. @throws if the thread ends before its answer. */
+  /**
+   * Posts a job and resolves with its response.
+   * @param cost in the caller's unit, for `load`.
+   * @throws if the thread exits before it responds.
+   */
   run(job: Job, cost = 0): Promise<Answer> {
     if (this.#ended) return Promise.reject(this.#ended);
     this.#worker.postMessage(job);

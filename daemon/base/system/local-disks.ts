@@ -1,4 +1,4 @@
-// Tells local file systems from network ones. Only on a local one does the kernel report every change.
+// Distinguishes local file systems from network ones. The kernel reports every change only on a local file system.
 import { statfs } from 'node:fs/promises';
 import { isOnSystemVolume } from '../../../codec/system/files/disks.ts';
 
@@ -10,10 +10,10 @@ const OWN: ReadonlySet<number> = new Set([
   0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1, 0xca451a4e, 0x01021994, 0x794c7630,
 ]);
 
-/** The same for FAT, exFAT, FUSE, CIFS, SMB2 and VirtualBox's shared folders. */
+/** The statfs(2) types of FAT, exFAT, FUSE, CIFS, SMB2 and VirtualBox's shared folders. */
 const RENUMBERING: ReadonlySet<number> = new Set([0x4d44, 0x2011bab0, 0x65735546, 0xff534d42, 0xfe534d42, 0x786f4256]);
 
-/** Whether the path is on a local file system. False when in doubt. */
+/** Reports whether the path is on a local file system. Returns false if that is unknown. */
 export async function isLocal(path: string): Promise<boolean> {
   if (await isOnSystemVolume(path)) return true;
   return await statfs(path).then(
@@ -22,7 +22,10 @@ export async function isLocal(path: string): Promise<boolean> {
   );
 }
 
-/** Whether the file system may give its entries other inodes when it is mounted again. False if the type cannot be read. */
+/**
+ * Reports whether the file system may assign new inode numbers when it is remounted. Returns false if its type cannot
+ * be read.
+ */
 export function mayRenumberInodes(path: string): Promise<boolean> {
   return statfs(path).then(
     ({ type }) => RENUMBERING.has(type),

@@ -3,8 +3,8 @@ import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 
 /**
- * The addresses that other machines may reach, IPv4 first: all but loopback and link-local ones. The loopback interface
- * is included, because routers and load balancers assign routable addresses to it.
+ * Returns the addresses that other machines may reach, IPv4 first: all but loopback and link-local ones. The loopback
+ * interface is included, because routers and load balancers assign routable addresses to it.
  */
 export function ownHosts(): string[] {
   const hosts = Object.values(networkInterfaces())

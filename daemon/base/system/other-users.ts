@@ -15,9 +15,10 @@ const STICKY = 0o1000;
 const SYMLINKS_MAX = 40;
 
 /**
- * The first directory on the way to `path`, symlinks included, in which another user could replace the next component.
- * null means that only this user and root control the path.
- * @param path absolute. @throws NodeJS.ErrnoException: ENOENT, ELOOP …
+ * Returns the first directory on the way to `path`, symlinks included, in which another user could replace the next
+ * component. null means that only this user and root control the path.
+ * @param path absolute.
+ * @throws NodeJS.ErrnoException: ENOENT, ELOOP …
  */
 export async function findOpenDirectory(path: string): Promise<string | null> {
   for await (const { at, directory, found } of stepsTo(path))
@@ -76,8 +77,9 @@ function mayOthersReplace(found: Access, directory: Access): boolean {
 }
 
 /**
- * Whether a directory above this one lets no other user pass, as a Mac's Documents does. Its own mode then gives them nothing.
- * @param path absolute, without symlinks, and with no directory above that others may change.
+ * Reports whether an ancestor of this directory denies traversal to other users, as a Mac's Documents does. The
+ * directory's own mode is then irrelevant.
+ * @param path absolute, without symlinks, and with no ancestor that others may change.
  */
 export function isOutOfReach(path: string): boolean {
   if (path === dirname(path)) return false;
@@ -85,7 +87,7 @@ export function isOutOfReach(path: string): boolean {
   return (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || isOutOfReach(dirname(path));
 }
 
-/** Whether another user can create entries in this directory. */
+/** Reports whether another user can create entries in this directory. */
 export function mayOthersWrite(directory: Access): boolean {
   if (!HAS_MODES) return false;
   const isOpen = has(directory, constants.S_IWOTH) || (has(directory, constants.S_IWGRP) && !isTrusted(directory.gid));
@@ -93,9 +95,9 @@ export function mayOthersWrite(directory: Access): boolean {
 }
 
 /**
- * Whether a file may be a hard link that another user made to a file that they cannot read: it has a second name, and
- * those who can write to its directory have no access to its content. (Linux forbids such links when
- * fs.protected_hardlinks is 1.)
+ * Reports whether a file may be a hard link that another user made to a file that they cannot read: it has a second
+ * name, and those who can write to its directory have no access to its content. Linux forbids such hard links when
+ * fs.protected_hardlinks is 1.
  */
 export function mayBePlanted(file: Access & Pick<BigIntStats, 'nlink'>, directory: Access): boolean {
   if (file.nlink < 2n || has(file, constants.S_IROTH) || !mayOthersWrite(directory)) return false;
@@ -131,7 +133,7 @@ function has({ mode }: Access, bits: number): boolean {
   return (Number(mode) & bits) !== 0;
 }
 
-/** Root is trusted, since it can do anything anyway. */
+/** Reports whether `id` is this user's or root's. Root is trusted, since it can do anything anyway. */
 function isTrusted(id: bigint): boolean {
   return id === 0n || id === BigInt(ownUid());
 }

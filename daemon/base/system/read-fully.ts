@@ -1,6 +1,6 @@
-// One read may return fewer bytes than it was asked for.
+// Reads an exact number of bytes, since a single read may return fewer than requested.
 
-/** A `FileHandle`, or what reads like one. */
+/** Anything with the `read` method of a `FileHandle`. */
 export interface Readable {
   read(into: Uint8Array, at: number, size: number, position: number): Promise<{ bytesRead: number }>;
 }

@@ -3,10 +3,16 @@ import { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
 export const TUNNEL_PATH = '/tunnel';
-/** A receiver buffers a whole message. The stream that `ws` offers would send each write as one, of any size. */
+/**
+ * The largest WebSocket message, since a receiver buffers each message whole. The stream that `ws` offers would send
+ * each write as one message of any size.
+ */
 const MESSAGE_BYTES_MAX = 64 * 1024;
 
-/** TLS does not compress. Automatic pongs would pile up for a sender of pings that does not read. */
+/**
+ * Compression is off because the payload is TLS. Automatic pongs are off because they would pile up for a peer that
+ * pings and does not read.
+ */
 export const WEBSOCKET_OPTIONS = {
   maxPayload: MESSAGE_BYTES_MAX,
   maxFragments: 64,
@@ -15,7 +21,7 @@ export const WEBSOCKET_OPTIONS = {
   autoPong: false,
 } as const;
 
-/** @param webSocket an open one. */
+/** Wraps an open WebSocket in a byte stream. */
 export function streamOf(webSocket: WebSocket): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,
@@ -43,7 +49,10 @@ export function streamOf(webSocket: WebSocket): Duplex {
   return stream;
 }
 
-/** Proxies close a WebSocket that ignores their pings. While a pong is unsent, only the newest ping gets one (RFC 6455 §5.5.3). */
+/**
+ * Responds to pings, because proxies close a WebSocket that ignores them. While a pong is unsent, only the newest ping
+ * gets a pong (RFC 6455 §5.5.3).
+ */
 function answerPings(webSocket: WebSocket): void {
   let isSending = false;
   let unanswered: Buffer | null = null;

@@ -16,8 +16,8 @@ type Methods =
   | 'list_sessions';
 
 /**
- * The lookup only adds a warning. `mt` waits 3 s beyond its --timeout, and must learn by then that the account was
- * created.
+ * Timeout of the lookup of similar user names, which only adds a warning. `mt` waits 3 s beyond its --timeout, and must
+ * learn by then that the account was created.
  */
 const SIMILAR_MS_MAX = 2_000;
 

@@ -1,4 +1,5 @@
-// The control method that makes an app password, for the daemon and the gateway. computers.ts lists and ends them.
+// The control method that creates an app password, for the daemon and the gateway. computers.ts lists and revokes app
+// passwords.
 import { davUrlOf, formatAppPassword } from '../../../codec/auth/app-password.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import { generateLinkSecret, hashLinkSecret, linkKeyOf } from '../../../codec/auth/link-secret.ts';

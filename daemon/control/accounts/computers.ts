@@ -15,13 +15,13 @@ type Wait = ReturnType<typeof callOptions>;
 interface Parts {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
-  /** The most last copies that an answer names. */
+  /** The maximum number of last copies listed in a response. */
   readonly namedMax?: number;
 }
 
 export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof typeof computerApi> {
   const { client, session, namedMax } = parts;
-  /** The parameters that name a computer at the trackers. The user's own is retired from every group. */
+  /** Resolves a computer id to the trackers' parameters. The user's own computer is retired from every group. */
   const find = async ({ group_id, computer_id }: { group_id: string | null; computer_id: string }, wait: Wait) => {
     const lists = await Promise.all([...new Set([group_id, null])].map((id) => listComputers(client, id, wait)));
     const found = lists.flat().find((computer) => computerIdOf(computer) === computer_id);
@@ -95,7 +95,10 @@ function listComputers(client: TrackerClient, group_id: string | null, wait: Wai
   return client.listAll('list_computers', { group_id }, wait);
 }
 
-/** One daemon key can be logged in as several users in turn, and is then several computers. */
+/**
+ * Derives a computer's id from its user and key. A key that logs in as several users in turn counts as several
+ * computers.
+ */
 export function computerIdOf({ user_id, fingerprint }: Pick<TrackedComputer, 'user_id' | 'fingerprint'>): string {
   return createHash('sha256').update(`${user_id}/${fingerprint}`).digest('hex').slice(0, COMPUTER_ID_LENGTH);
 }

@@ -24,9 +24,9 @@ import { probeTracker } from '../../network/trackers/dial-tracker.ts';
 import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
-/** Enough for TLS and hello with a tracker on another continent. */
+/** Timeout of the reachability probe: enough for TLS and hello with a tracker on another continent. */
 const PROBE_MS_MAX = 2_500;
-/** `mt` waits 3 s beyond its --timeout, and must get the code by then. */
+/** Timeout for reading the gateway's URL. `mt` waits 3 s beyond its --timeout, and must get the code by then. */
 const GATEWAY_URL_MS_MAX = 2_500;
 
 type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'list_invitations';
@@ -78,7 +78,7 @@ export async function joinAsStore(
   return { user_id };
 }
 
-/** The methods that a gateway offers too. */
+/** Returns the handlers that create and list invitations, which a gateway offers too. */
 export function invitingHandlers(
   client: TrackerClient,
   gatewayUrl: () => Promise<string | null>,
@@ -105,7 +105,7 @@ export async function makeInvitation(
 ): Promise<Result<ControlApi, 'invite'>> {
   const group_ids = [...new Set(group_id === null ? further_groups : [group_id, ...further_groups])];
   const isSeveral = group_ids.length > 1;
-  // An older tracker would drop the unknown field and invite a member, and it refuses this read.
+  // A version probe: an older tracker would drop the unknown field and invite a full member, but it refuses this read.
   if (role === 'reader' && group_id !== null && method === 'invite')
     await client.read('list_devices', { group_id }, callOptions(rest));
   const generated = generateCode(client);
@@ -134,7 +134,9 @@ export async function makeInvitation(
   return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
 }
 
-/** A new invitation or login code: its form for the trackers, and its forms for people. */
+/**
+ * Generates an invitation or login code. Returns its hash for the trackers, and a function that formats it for people.
+ */
 export function generateCode(client: TrackerClient) {
   const generated = generateInvitation();
   return {
@@ -146,12 +148,12 @@ export function generateCode(client: TrackerClient) {
   };
 }
 
-/** The gateway's address; null if there is none, or if the trackers do not tell it in time. */
+/** Returns the gateway's URL, or null if there is no gateway or the trackers do not respond in time. */
 export async function findGateway(client: TrackerClient): Promise<string | null> {
   return (await readGatewayUrl(client, { timeoutMs: GATEWAY_URL_MS_MAX }))?.url ?? null;
 }
 
-/** The trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */
+/** Returns the trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */
 export function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' | 'fingerprint'> {
   const trackers = client.members().map(({ address }) => address);
   const rank = ({ host }: { host: string }) => (isLoopback(host) ? 1 : 0);
@@ -159,8 +161,8 @@ export function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' |
 }
 
 /**
- * Whether a tracker of this cluster answers at one of these addresses, or through a tunnel on one of their hosts. This
- * daemon itself may use another, such as loopback.
+ * Reports whether a tracker of this cluster is reachable at one of these addresses, or through a tunnel on one of their
+ * hosts. This daemon itself may use another address, such as loopback.
  */
 async function isAnyAnswering(client: TrackerClient, addresses: readonly Address[]): Promise<boolean> {
   const connected = client.tracker && formatAddress(client.tracker.address);
@@ -173,7 +175,10 @@ async function isAnyAnswering(client: TrackerClient, addresses: readonly Address
   );
 }
 
-/** @throws MtError INVALID_INVITATION; UNTRUSTED_CLUSTER when the code leads to other trackers than this daemon's. */
+/**
+ * Decodes an invitation code, and passes its tracker addresses to the client.
+ * @throws MtError INVALID_INVITATION; UNTRUSTED_CLUSTER if the code belongs to another cluster.
+ */
 function secretOf(
   { trust, client, about }: ControlContext,
   code: string,

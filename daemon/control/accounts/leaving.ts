@@ -1,4 +1,5 @@
-// Control methods with which computers leave a group or stop keeping it. Each answer names the files that only those computers have.
+// Control methods with which computers leave a group or stop keeping it. Each response lists the files that only those
+// computers have.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { leavingApi } from '../../../codec/control/leaving-api.ts';
 import { EXIT_OF, isMtError, notLoggedIn } from '../../../codec/errors.ts';
@@ -9,9 +10,12 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { addCopies, type OnlyCopies } from '../base/only-copies.ts';
 
-/** For a million files from a busy tracker. */
+/** Timeout for listing last copies: enough for a million files from a busy tracker. */
 const LISTING_MS_MAX = 300_000;
-/** Then the command is sent without its condition, so that no member can stay in a group by publishing files all the time. */
+/**
+ * After this many conflicts the command is sent unconditionally, so that no member can stay in a group by publishing
+ * files all the time.
+ */
 const CONDITIONAL_ATTEMPTS_MAX = 3;
 
 type Wait = ReturnType<typeof callOptions>;
@@ -25,17 +29,19 @@ interface Leavers {
 interface Parts {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
-  /** The most last copies that an answer names. */
+  /** The maximum number of last copies listed in a response. */
   readonly namedMax?: number;
 }
 
-/** The trackers could not tell. */
+/** The result when the trackers cannot list the last copies. */
 const UNKNOWN = { only_copies: null } as const;
 
 export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof leavingApi> {
   const { client, modes } = context;
 
-  /** A folder can be ended without the trackers. */
+  /**
+   * Lists this computer's last copies. Returns null while offline, since a folder can be stopped without the trackers.
+   */
   const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopy[] | null> => {
     if (!client.tracker && client.connectionError) return null;
     return (await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered))?.only_copies ?? null;
@@ -59,7 +65,7 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
   };
 }
 
-/** The methods that need no folder, which a gateway offers too. */
+/** Returns the membership handlers that need no folder, which a gateway offers too. */
 export function membershipHandlers(
   context: Parts,
 ): Pick<Handlers<ControlApi>, 'list_last_copies' | 'remove_member' | 'leave_group'> {
@@ -80,7 +86,11 @@ export function membershipHandlers(
   };
 }
 
-/** Sends the command on the condition that the group has no other last copies than the answer names. @throws MtError */
+/**
+ * Lists the last copies, then sends the command on the condition that this list is still complete. Retries if it is
+ * not.
+ * @throws MtError
+ */
 export async function endMembership<R>(
   list: () => Promise<OnlyCopies | null>,
   send: (condition: { last_copies?: LastCopies }) => Promise<R>,
@@ -102,8 +112,10 @@ export async function endMembership<R>(
 }
 
 /**
- * A caller whom the trackers refuse takes nothing away: the command that follows fails, or only withdraws a request.
- * @returns null if the trackers are too old to tell. @throws MtError if they do not answer.
+ * Lists the files that only the leaving computers have. A refusal yields an empty list, because the command that
+ * follows then fails, or only withdraws a request.
+ * @returns null if the trackers are too old for this query.
+ * @throws MtError if they do not respond.
  */
 async function lastCopies(context: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies | null> {
   for (const list of [listTogether, listSingly]) {
@@ -118,7 +130,10 @@ async function lastCopies(context: Parts, leavers: Leavers, wait: Wait): Promise
   return null;
 }
 
-/** The caller's time limit applies to the first page, so that a member with many files can leave. */
+/**
+ * Lists the last copies of all leaving computers in one query. The caller's timeout applies only to the first page, so
+ * that a member with many files can leave.
+ */
 async function listTogether({ client, session, namedMax }: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies> {
   const user_id = leavers.user_id ?? session.userId;
   if (user_id === null) throw notLoggedIn();
@@ -130,7 +145,10 @@ async function listTogether({ client, session, namedMax }: Parts, leavers: Leave
   return await addCopies(rest, namedMax, await addCopies([{ files }], namedMax));
 }
 
-/** Trackers of release 0.4.0 tell of one computer at a time, and so miss a file that two of the leaving ones have. */
+/**
+ * Lists the last copies one computer at a time, for trackers of release 0.4.0. This misses a file that two of the
+ * leaving computers have.
+ */
 async function listSingly(
   { client, namedMax }: Parts,
   { group_id, user_id }: Leavers,

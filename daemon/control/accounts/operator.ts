@@ -1,5 +1,5 @@
 // Control methods of an operator, which a gateway offers too. The trackers check the role at every call. Passwords and
-// login codes are drawn here, so that no reply of the trackers contains one.
+// login codes are generated here, so that no response of the trackers contains one.
 import { generatePassword } from '../../../codec/auth/generated-password.ts';
 import type { AuditEvent } from '../../../codec/control/audit-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
@@ -26,17 +26,20 @@ interface Asked {
 
 const limit = PAGE_ITEMS_MAX;
 
-/** @param gatewayUrl gives the gateway's address, or null. */
+/** Returns the operator's handlers. @param gatewayUrl returns the gateway's URL, or null. */
 export function operatorHandlers(
   parts: Parts,
   gatewayUrl: () => Promise<string | null> = () => findGateway(parts.client),
 ): Pick<Handlers<ControlApi>, keyof typeof operatorApi> {
   const { client } = parts;
-  /** Call it last before the command, so that a refusal for another reason uses no code up. */
+  /**
+   * Performs step-up authentication. Call it just before the command, so that a refusal for another reason does not
+   * spend the code.
+   */
   const confirm = async ({ otp, ...rest }: Asked): Promise<void> => {
     if (otp !== undefined) await client.command('operator_confirm', { otp }, callOptions(rest));
   };
-  /** A reset logs out the same computers as a suspension. */
+  /** Confirms a reset against the plan of a suspension, which logs out the same computers. */
   const confirmReset = async (user_id: string, asked: Asked): Promise<void> => {
     requireAccepted(asked, await client.read('plan_suspension', { user_id }, callOptions(asked)));
     await confirm(asked);
@@ -169,10 +172,13 @@ interface Consequences {
   }[];
 }
 
-/** A message has a limit on its length. */
+/** The maximum number of groups listed in an error message, whose length is limited. */
 const GROUPS_LISTED_MAX = 10;
 
-/** @throws MtError NEEDS_ATTENTION without `yes`, if a group would end, files be lost, or the server's folders stop. */
+/**
+ * Requires `yes` if a group would be deleted, files would be lost, or the server's folders would stop.
+ * @throws MtError NEEDS_ATTENTION
+ */
 function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Consequences): void {
   const named = (what: string, some: typeof groups): string[] => {
     const ids = some.slice(0, GROUPS_LISTED_MAX).map(({ group_id }) => group_id);
@@ -194,7 +200,7 @@ function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Conse
   throw new MtError('NEEDS_ATTENTION', `This would ${effects.join(', and ')}`, advice);
 }
 
-/** People know a computer by its id, and not by its key. */
+/** Converts an audit row for clients. Key fingerprints become computer ids, which are what users see. */
 function auditEventOf({ index, at, by, fingerprint, detail: all, ...rest }: AuditRow): AuditEvent {
   const idOf = (user_id: string | null, key: unknown) =>
     user_id !== null && typeof key === 'string' ? computerIdOf({ user_id, fingerprint: key }) : null;

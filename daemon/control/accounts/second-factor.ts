@@ -1,5 +1,5 @@
-// Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are drawn here,
-// so that no reply of the trackers contains one.
+// Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are generated
+// here, so that no response of the trackers contains one.
 import {
   generateAppSecret,
   generateRecoveryCode,
@@ -20,7 +20,7 @@ interface Parts {
   readonly session: { readonly userId: string | null };
 }
 
-/** @param gatewayUrl gives the gateway's address, or null. */
+/** Returns the second-factor handlers. @param gatewayUrl returns the gateway's URL, or null. */
 export function secondFactorHandlers(
   { client, session }: Parts,
   gatewayUrl: () => Promise<string | null> = () => findGateway(client),
@@ -51,7 +51,7 @@ export function secondFactorHandlers(
   };
 }
 
-/** @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
+/** Parses an authenticator's secret. @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
 function requireAppSecret(typed: string): Uint8Array<ArrayBuffer> {
   const secret = parseAppSecret(typed);
   const { min, max } = APP_SECRET_SIZE;

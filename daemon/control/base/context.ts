@@ -44,7 +44,7 @@ export interface ControlContext {
   };
 }
 
-/** The caller's timeout for tracker calls, if it gave one, and its abort signal. */
+/** Returns the options of a tracker call: the caller's timeout, if given, and its abort signal. */
 export function callOptions(params: { timeout_ms?: number | undefined }, signal?: AbortSignal) {
   return {
     ...(params.timeout_ms === undefined ? {} : { timeoutMs: params.timeout_ms }),

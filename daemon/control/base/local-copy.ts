@@ -1,4 +1,4 @@
-// Where this daemon has a file of a group: in a folder, or as a single share.
+// Locates this daemon's copy of a group's file: in a folder, or as a single share.
 import type { FileRef } from '../../../codec/ids.ts';
 import { isOutdated, placeOf } from '../../folder/service/files.ts';
 import type { ControlContext } from './context.ts';

@@ -1,10 +1,10 @@
-// Collects a listing of the files that only some computers have. A gateway names the first ones and counts the rest, so that its memory
-// does not grow with a group.
+// Collects a listing of the files that only some computers have. A gateway lists the first files and counts the rest,
+// so that its memory does not grow with a group.
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 
 export interface OnlyCopies {
   only_copies: OnlyCopy[];
-  /** How many more there are. */
+  /** The number of further files that are not listed. */
   unnamed?: number;
 }
 

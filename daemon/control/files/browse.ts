@@ -13,7 +13,7 @@ import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { activityHandlers } from './activity.ts';
 
-/** The trackers commit concurrent commands together. */
+/** The number of removals in flight. The trackers commit concurrent commands together. */
 const REMOVALS_AT_ONCE = 32;
 
 export function browseHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof browseApi> {

@@ -32,7 +32,7 @@ export function fileHandlers({
         const told = columnsIn(listedFile, page);
         const table = tableOf(told, isOutdated);
         const listed = brief ? table : { ...table, ...extraColumns(told, pathOf) };
-        // A client that sends `brief` at all supports it.
+        // A client that sends `brief`, with any value, supports packed pages.
         if (in_pages) emit(brief === undefined ? listed : pack(listed));
         else files.push(...filesIn(listed));
       }
@@ -110,7 +110,7 @@ function tableOf(
   };
 }
 
-/** The columns that a brief listing omits. @param pathOf the local path of a listed file */
+/** Returns the columns that a brief listing omits. @param pathOf returns the local path of a listed file. */
 function extraColumns(told: ListedColumns, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
   const path = told.file_name.map(pathOf);
   return {
@@ -121,7 +121,7 @@ function extraColumns(told: ListedColumns, pathOf: (name: string) => string | un
   };
 }
 
-/** The rows of plain files omit the kind. */
+/** Returns a bundle's kind and content size. The rows of plain files omit both. */
 function kindOf(size: number, treeSize: number | undefined): { kind?: 'directory'; content_size?: number } {
   return treeSize === undefined ? {} : { kind: 'directory', content_size: size - treeSize };
 }

@@ -41,7 +41,7 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
         return { group_id, path, user_id };
       } catch (error) {
         if (!own || !isMtError(error, 'NO_SUCH_FILE')) throw error;
-        // The last edit was a deletion, which ended the lock, or a rename, which the lock followed.
+        // The last edit was a deletion, which released the lock, or a rename, which the lock followed.
         const moved = (await list()).find(({ user_id, since }) => user_id === own.user_id && since === own.since);
         if (moved)
           await client.command('unlock', { group_id, path: moved.path, force, automatic: false }, callOptions(rest));

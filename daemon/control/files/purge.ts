@@ -37,7 +37,7 @@ export function purgeHandlers({
 }
 
 export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
-  // The preview meets every refusal before the first change.
+  // The preview raises any refusal before the first change.
   const purged = { ...(await preview(client, target, wait)), files: 0, versions: 0 };
   const purge = (from: string | null) =>
     client.command('purge', { ...target, from }, wait).catch(partWay(from === null));

@@ -11,7 +11,7 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 
 export type ReadMethod = keyof typeof readApi;
 
-/** @param socket the caller's connection, which `read_file` writes to. */
+/** Returns the read handlers of one connection. @param socket the caller's connection, which `read_file` writes to. */
 export function readHandlers(
   { reads, client }: ControlContext,
   socket: Socket,
@@ -46,7 +46,7 @@ export function readHandlers(
   };
 }
 
-/** Resolves when the kernel has taken the bytes, which are not copied. */
+/** Sends a frame of bytes without copying them. Resolves when the kernel has accepted the bytes. */
 function sendBytes(socket: Socket, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     socket.cork();

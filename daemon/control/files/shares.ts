@@ -64,7 +64,7 @@ function keyOf({ group_id, file_name }: { group_id: string; file_name: string })
   return `${group_id}/${file_name}`;
 }
 
-/** What this daemon shares under a name: one content, or the files of a folder's directory. */
+/** Returns the contents that this daemon shares under a name: one content, or the files of a folder's directory. */
 function contentsOf({ shares, folders }: ControlContext, file: FileRef): (FileRef & { manifestHash: Uint8Array })[] {
   const record = shares.record(file);
   if (record) return [record];

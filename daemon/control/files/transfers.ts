@@ -21,7 +21,7 @@ interface LimitChange {
   readonly down: number | null;
 }
 
-/** The limits at a start or reload: the configured ones, else the last ones set, else none. */
+/** Returns the limits for a start or reload: the configured limits, else the last that a user set, else none. */
 export function limitsAtStart(settings: SettingsStore, said: LimitChange): TransferLimits {
   const set = settings.get('limits');
   return { up: said.up ?? set?.up ?? 0, down: said.down ?? set?.down ?? 0 };

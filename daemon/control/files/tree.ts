@@ -31,7 +31,7 @@ export function treeHandlers(
       const query = { group_id: groupId, paths: [path], descendants: true };
       const [top, ...below] = await listTree(context.client, query, callOptions(request, signal)).catch(
         (error: unknown) => {
-          // Trackers of earlier releases know no tree.
+          // Trackers of earlier releases have no tree.
           if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
           throw error;
         },

@@ -19,7 +19,7 @@ export function firstSyncHandlers({
   folders,
   modes,
 }: ControlContext): Pick<Handlers<ControlApi>, 'preview_sync' | 'compare_directory'> {
-  /** Ended ones too, but none of an earlier group of that name. */
+  /** Returns the group's folders, including inactive ones, but not those of an earlier group with the same name. */
   const foldersOf = (groupId: string, group: GroupSettings): Folder[] =>
     folders.of(groupId).filter((folder) => !folder.predates(group));
 
@@ -56,7 +56,7 @@ export function firstSyncHandlers({
       if (synced && ((synced.path === path && !anyway) || hasMarker(path, synced))) return { first: null };
       const members = await client.listAll('list_members', { group_id }, wait);
       const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
-      // The sync itself creates the directory, or says what is wrong with it.
+      // The sync itself creates the directory, or reports why it cannot.
       const directory = await requireDirectory(path).catch(() => null);
       if (directory === null) return { first };
       const walk = await rulesAt(group_id, group, directory, wait);

@@ -17,10 +17,15 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 
 type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
 
-/** A status must be current, so it asks the trackers and has the folder check its marker. This bounds each wait. */
+/**
+ * To be current, a status queries the trackers and has the folder check its marker. These timeouts bound the two waits.
+ */
 const PROBE_MS_MAX = 2_000;
 const ROUND_MS_MAX = 300;
-/** A round that has found no change yet gets this much longer, since only its end tells `up_to_date` from `syncing`. */
+/**
+ * The extra wait for a round that has found no change yet, since only its end distinguishes `up_to_date` from
+ * `syncing`.
+ */
 const CHECK_MS_MAX = 1_500;
 
 const NO_DETAILS = {
@@ -114,12 +119,15 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
   };
 }
 
-/** Once the command that started a folder has returned, `mt wait --everyone` on another computer must wait for that folder. */
+/**
+ * Waits until a new folder has announced itself to the trackers. Once the command that started the folder has returned,
+ * `mt wait --everyone` on another computer must wait for it.
+ */
 export async function untilAnnounced({ engine }: Folder, signal: AbortSignal): Promise<void> {
   while (engine.isAnnouncing && !signal.aborted && !engine.signal.aborted) await engine.nextChange(20, signal);
 }
 
-/** The status of folders that could not be started; null if there are none. Their counts are unknown. */
+/** Returns the status of folders that could not be started, or null if there are none. Their counts are unknown. */
 async function unstartedRows(folders: ControlContext['folders']): Promise<FolderRow[] | null> {
   const unstarted = await folders.unstarted();
   if (!unstarted?.records.length) return null;
@@ -140,7 +148,10 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
   }));
 }
 
-/** @returns `group` null: the trackers did not answer. */
+/**
+ * Queries the trackers, waits briefly for a round, and returns the folder's status.
+ * @returns `group` null if the query failed.
+ */
 export async function currentStatus(
   client: TrackerClient,
   folder: Folder,
@@ -148,7 +159,7 @@ export async function currentStatus(
 ): Promise<{ status: FolderStatus; group: Devices | null }> {
   const ask = (): Promise<Devices> =>
     client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
-  // A daemon that has just started has no link and no error yet.
+  // A daemon that has just started has no connection and no error yet.
   const answer = await (client.tracker || !client.connectionError ? ask() : Promise.reject(noTracker())).catch(
     toMtError,
   );

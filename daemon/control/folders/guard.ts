@@ -8,7 +8,7 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { Folder } from '../../folder/service/folder.ts';
 import type { ControlContext } from '../base/context.ts';
 
-/** A program that is still changing files delays the user's answer at most this long. */
+/** The longest that a program which is still changing files can delay a confirm or undo. */
 const SETTLE_MS_MAX = 15_000;
 const RECHECK_MS = 200;
 
@@ -63,7 +63,10 @@ export function guardHandlers({
   };
 }
 
-/** Scans the folder and waits until its changes are debounced, so that the answer covers all that happened before it. @throws MtError */
+/**
+ * Scans the folder and waits until its changes are debounced, so that a confirm or undo covers all earlier changes.
+ * @throws MtError
+ */
 async function settle(folder: Folder, signal: AbortSignal): Promise<void> {
   const { engine, view } = folder;
   const scanCount = await engine.rescan();

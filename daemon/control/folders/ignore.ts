@@ -26,13 +26,16 @@ export function ignoreHandlers({
   folders,
   modes,
 }: ControlContext): Pick<Handlers<ControlApi>, 'ignore' | 'use_gitignore' | 'explain_ignore'> {
-  /** The group's active folders on this computer, the receiving one first; without any, the ended ones. */
+  /** Returns the group's active folders on this computer, the receiving folder first, or else its inactive folders. */
   const foldersOf = async (groupId: string): Promise<Folder[]> => {
     const active = (await folders.active()).filter(({ record }) => record.groupId === groupId);
     const own = active.length > 0 ? active : folders.of(groupId);
     return own.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
   };
-  /** Ended folders too, since the next folder inherits from them. */
+  /**
+   * Changes the local rules of the group's folders. Inactive folders are included, since the next folder inherits from
+   * them.
+   */
   const changeLocalRules = (groupId: string, change: RuleChange): Promise<void> =>
     folders.serialized(async () => {
       for (const folder of folders.of(groupId)) {
@@ -44,7 +47,7 @@ export function ignoreHandlers({
   const liftGitignore = async (groupId: string, rules: readonly string[]): Promise<void> => {
     if (rules.length > 0) for (const { engine } of folders.of(groupId)) await engine.liftGitignore(rules);
   };
-  /** If no tracker answers, the folder's cached rules. */
+  /** Returns the effective rules. Falls back to the folder's cached group settings if no tracker responds. */
   const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<Rules> => {
     const known = folder?.view.progress.settings;
     const fallBack = (error: MtError): GroupSettings => {
@@ -117,7 +120,11 @@ interface RuleChange {
   readonly remove: string[];
 }
 
-/** Removing a rule of an earlier source means overriding it with its negation. @throws MtError INVALID_ARGUMENT */
+/**
+ * Converts requested additions and removals into a change of `source`'s rules. An inherited rule is removed by
+ * overriding it with its negation.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function resolveRemovals(
   rules: Rules['rules'],
   source: 'group' | 'local',
@@ -161,7 +168,10 @@ function applyChange(rules: readonly string[], { add, remove }: RuleChange): str
   );
 }
 
-/** @param typed a path in the group, or an absolute one in a folder. */
+/**
+ * Resolves a typed path to a folder and a path within it.
+ * @param typed a path in the group, or an absolute path in a folder.
+ */
 async function locate(
   folders: readonly Folder[],
   typed: string,

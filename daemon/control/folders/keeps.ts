@@ -9,7 +9,10 @@ import { currentStatus, untilAnnounced } from './folders.ts';
 
 type Methods = 'keep' | 'show_kept';
 
-/** A move within one disk is usually done by then. A longer one continues in the background. */
+/**
+ * How long `keep` waits for a folder's move. A move within one disk is usually done by then; a longer move continues in
+ * the background.
+ */
 const MOVE_MS_MAX = 3_000;
 
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {

@@ -1,17 +1,22 @@
-// Finds a .gitignore above a folder's top that would cover one of its files. git applies such a file, and a folder does not.
+// Finds a .gitignore above a folder's root that would cover one of its files. git applies such a file, and a folder
+// does not.
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { GITIGNORE, gitignoreRuleOf } from '../../folder/rules/gitignore.ts';
 import { firstOfLevels } from '../../folder/rules/matcher.ts';
 
 interface OuterGitignore {
-  /** Absolute. */
+  /** The absolute path of the .gitignore. */
   readonly file: string;
   /** The first synced file that it covers, as a path in the folder. */
   readonly path: string;
 }
 
-/** @param files lists the files that sync. It is called only if there is such a .gitignore. @param read its patterns. */
+/**
+ * Returns a .gitignore above `root` that covers a synced file, or null.
+ * @param files lists the files that sync. It is called only if there is a .gitignore above `root`.
+ * @param read returns the patterns of a directory's .gitignore.
+ */
 export async function findOuterGitignore(
   root: string,
   files: () => AsyncIterable<string>,

@@ -17,7 +17,7 @@ import { type ControlContext, callOptions } from '../base/context.ts';
 import { firstSyncHandlers } from './first-sync.ts';
 import { findOuterGitignore } from './outer-gitignore.ts';
 
-/** For a warning that every status repeats. */
+/** A lower limit on the entries scanned for the outer .gitignore warning, since every status repeats that scan. */
 const STATUS_ENTRIES_MAX = 20_000;
 
 export function previewHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof previewApi> {
@@ -69,7 +69,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
     count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {
       const matchers = patterns.map((pattern) => patternMatcher(pattern.replace(/^!/, '')));
       const counts = patterns.map(() => 0);
-      /** Counts for the patterns that match nothing so far. @returns whether it saw every entry. */
+      /** Counts the matches of the patterns that have none so far. @returns whether it saw every entry. */
       const count = async (entries: AsyncIterable<Entry>): Promise<boolean> => {
         const open = [...counts.keys()].filter((at) => counts[at] === 0);
         let triesLeft = ENTRIES_MAX;
@@ -86,7 +86,7 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
       for (const { path } of records) {
         if (!(await count(diskEntries(path, (entry) => fixedRuleOf(entry.path) === null, signal)))) isComplete = false;
       }
-      // A folder lacks what is deselected. Without a tracker, the folder's answer stands.
+      // A folder lacks deselected entries, so search the group too. Without a tracker, the folder's count stands.
       const canAsk = records.length === 0 || client.tracker !== null;
       if (canAsk && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
       return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };

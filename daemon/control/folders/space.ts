@@ -42,7 +42,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       timeoutMs,
       trackerError: () => (client.tracker ? engine.view.trackerError : noTracker()),
     };
-    // A daemon that has just started has no link and no error yet.
+    // A daemon that has just started has no connection and no error yet.
     if (!client.tracker && !client.connectionError)
       await client.read('list_devices', { group_id }, { timeoutMs, signal });
     const paths = [...new Set(given)].filter(
@@ -106,7 +106,10 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
   };
 }
 
-/** @throws MtError NO_SUCH_FILE; INVALID_ARGUMENT for a path inside a bundle. */
+/**
+ * Checks that the path exists locally or in the group.
+ * @throws MtError NO_SUCH_FILE; INVALID_ARGUMENT for a path inside a bundle.
+ */
 function requireEntry({ view, record }: Engine, path: string, waiting: Waiting): void {
   if (path === PRIVATE_DIRECTORY) throw ignoredError(path, PRIVATE_DIRECTORY);
   const { local, remote } = view.rows.get(path);

@@ -22,7 +22,7 @@ import { currentStatus } from './folders.ts';
 type TopFolderHandlers = Pick<Handlers<ControlApi>, keyof typeof topFolderApi>;
 
 export function topFolderHandlers({ client, folders, top }: ControlContext): TopFolderHandlers {
-  /** Nothing writes to a leftover, so it is measured once. */
+  /** Cached sizes of leftover directories. Nothing writes to a leftover, so it is measured once. */
   const leftoverSizes = new WeakMap<object, Promise<number>>();
 
   const status = async (): Promise<TopFolderStatus> => {
@@ -45,7 +45,7 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
     };
   };
 
-  /** Of the group that has this id now. */
+  /** Reports whether the group that currently has this id has a folder here. */
   const hasFolder = (groupId: string): boolean => {
     const group = top.outcome?.account.groups.find(({ group_id }) => group_id === groupId);
     return group !== undefined && folders.of(groupId).some((folder) => !folder.predates(group));

@@ -1,18 +1,25 @@
-// A link shows the group's tree, while its maker means the files on this disk. So their changes are published before a link is made: it
-// would otherwise show the version before the last save, or end with a replacement that came before it.
+// Publishes local changes before a link is created. A link shows the group's tree, but its creator means the files on
+// this disk. The link would otherwise show the version before the last save, or be revoked by a replacement that
+// preceded it.
 import { isBelow } from '../../../codec/group-path.ts';
 import { isSame, needsPerson, type Row } from '../../folder/core/entries.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 import { unlessAborted } from '../../transfers/reader/read-ahead.ts';
 
-/** A file is published 2 s after its last change. One that takes longer is named in the answer. */
+/**
+ * How long to wait for publishing, which normally comes 2 s after a file's last change. Files that take longer are
+ * listed in the response.
+ */
 const PUBLISH_MS_MAX = 10_000;
 const RECHECK_MS = 1_000;
 const LISTED_MAX = 10;
-/** Most rows that may have a change do have one. */
+/** The maximum number of candidate rows to read. Most candidates do have a change. */
 const ROWS_READ_MAX = 1_000;
 
-/** @returns the first paths at or below `path` whose changes are still not published. */
+/**
+ * Waits for the folders to publish their changes at or below `path`.
+ * @returns the first paths that are still unpublished.
+ */
 export async function publishChangesAt(
   engines: readonly Engine[],
   path: string,

@@ -1,4 +1,5 @@
-// Reads what links show and what has arrived, for the answers of `mt link`, and has this computer's folder keep the files of a fixed link.
+// Inspects what links expose and what was uploaded, for the output of `mt link`. Also has this computer's folder keep
+// the files of a fixed link.
 
 import { type FileTree, pagesIn } from '../../../codec/content/file-tree.ts';
 import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../../codec/control/link-control.ts';
@@ -13,13 +14,13 @@ import { IgnoreRules, type Rules } from '../../folder/rules/ignore.ts';
 import { type CallSettings, COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
 import type { ControlContext } from '../base/context.ts';
 
-/** A list of paths in the answer ends after this many characters, so that the answer fits a frame. */
+/** The maximum total length of a list of paths, so that the response fits in a frame. */
 const NAMED_LENGTH_MAX = 50_000;
 
-/** Of the trackers' answers, for one listing: about 100,000 files. */
+/** The maximum number of pages read from the trackers for one listing: about 100,000 files. */
 const PAGES_MAX = 100;
 
-/** A gateway has only the client. */
+/** The dependencies of the link handlers. A gateway has only the client. */
 export type LinkParts = Pick<ControlContext, 'client'> & Partial<Pick<ControlContext, 'folders' | 'reads'>>;
 
 interface Surveyed {
@@ -29,7 +30,10 @@ interface Surveyed {
   readonly isFixed: boolean;
 }
 
-/** @throws MtError; PROTOCOL_VERSION from trackers of 0.4.0. */
+/**
+ * Summarises the files that a link exposes, and keeps those of a fixed link in this computer's folder.
+ * @throws MtError; PROTOCOL_VERSION from trackers of 0.4.0.
+ */
 export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSettings) {
   const { client, folders } = parts;
   const { group_id, link_id } = link;
@@ -71,7 +75,7 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
   return { entry: first.entry, disclosure, version };
 }
 
-/** Finishes the checks that the trackers have cut short, as far as PAGES_MAX allows. */
+/** Finishes counting the lost files of links that the trackers checked only partly, as far as PAGES_MAX allows. */
 export async function checkWhole(
   client: LinkParts['client'],
   group_id: string,
@@ -105,7 +109,9 @@ export async function checkWhole(
   return checked;
 }
 
-/** No folder fetches a file that it ignores, so such an upload stays in the gateway's spool. */
+/**
+ * Returns the spooled uploads that an ignore rule matches. No folder fetches them, so they stay in the gateway's spool.
+ */
 export async function ignoredUploadsOf(
   parts: LinkParts,
   group_id: string,
@@ -126,7 +132,7 @@ export async function ignoredUploadsOf(
   }
 }
 
-/** Those of a member's folder without rules of its own. */
+/** Returns the ignore rules of a member's folder that has no local rules. */
 async function groupRulesOf({ client }: LinkParts, group_id: string, wait: CallSettings): Promise<Rules> {
   const { settings } = await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait);
   const { team: isTeam, rules: group } = settings!;
@@ -145,7 +151,10 @@ class NamedPaths {
   }
 }
 
-/** Whether a file manager or a folder would not show the path. The names above the link's own do not count, since visitors see none. */
+/**
+ * Returns a predicate for paths that a file manager would hide or a folder would ignore. Dot names above the link's
+ * path do not count, since visitors do not see them.
+ */
 async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) {
   const folder = parts.folders?.receiver(link.group_id);
   const rules =
@@ -154,7 +163,10 @@ async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) 
   return (path: string): boolean => /(^|\/)\./.test(path.slice(start)) || rules.ignoredBy(path, false) !== null;
 }
 
-/** Only its holders know the files of a bundle. While none can be asked, it counts as one file. */
+/**
+ * Expands a bundle into its files. Only holders know those, so a bundle counts as one file while no holder is
+ * reachable.
+ */
 async function membersOf(
   { reads }: LinkParts,
   at: { groupId: string; revision: number },

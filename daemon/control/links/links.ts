@@ -1,4 +1,5 @@
-// Control methods about links. The secret is drawn here, and the trackers get only its hash until the link is opened.
+// Control methods about links. The secret is generated here, and the trackers get only its hash until the link is
+// opened.
 
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, reachOf } from '../../../codec/auth/link-secret.ts';
@@ -41,7 +42,7 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
           mode === 'upload' ? null : versionUrlOf(made.download_url, lastName(path) || group_id, version);
         return { ...made, file_url, ...disclosure };
       } catch (error) {
-        // The link exists, and nothing else can tell its address.
+        // The link exists, and this response is the only source of its URL.
         if (isMtError(error)) return made;
         throw error;
       }
@@ -80,7 +81,10 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
   };
 }
 
-/** Adds their paths to the links that a retirement has suspended. The retirement stands, so a failure here is no error. */
+/**
+ * Adds the paths to the links that were suspended when a computer was retired. The retirement has succeeded, so a
+ * failed lookup is not an error.
+ */
 export async function withLinkPaths(
   client: TrackerClient,
   { suspended_links: suspended }: { suspended_links?: SuspendedLinks | undefined },

@@ -25,13 +25,19 @@ interface Sockets {
   readonly dataDir: string;
 }
 
-/** Whether the socket belongs in a runtime directory that a logout has removed. Only the system can make that again. */
+/**
+ * Reports whether the socket belongs in a runtime directory that a logout has removed. Only the system can recreate
+ * that directory.
+ */
 export function isLoggedOut(socket: string, env: NodeJS.ProcessEnv): boolean {
   const runtime = runtimeDir(env);
   return !HAS_PIPES && runtime !== null && socket.startsWith(`${runtime}${sep}`) && !existsSync(runtime);
 }
 
-/** @returns a function that stops the checks. The caller closes the servers. */
+/**
+ * Binds the fallback socket, and periodically rebinds the main socket if it has disappeared.
+ * @returns a function that stops the checks. The caller closes the servers.
+ */
 export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, log: Logger): Promise<() => void> {
   const { main, second, socket, dataDir } = sockets;
   const runtime = runtimeDir(env);

@@ -21,8 +21,9 @@ import { prepareSocketDirectory } from './socket-dir.ts';
 const PROBE_MS_MAX = 2_000;
 
 /**
+ * Binds `server` to a socket that only this user can use.
  * @returns the named pipe on Windows; null elsewhere.
- * @throws MtError ADDRESS_IN_USE if a running daemon answers there, PERMISSION if other users can write to the
+ * @throws MtError ADDRESS_IN_USE if a running daemon listens there, PERMISSION if other users can write to the
  * directory.
  */
 export async function listenPrivately(server: Server, socket: string, log: Logger): Promise<Pipe | null> {

@@ -50,7 +50,7 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
   }
 }
 
-/** Whether an ancestor can be entered only by its owner, who is this user or root. */
+/** Reports whether an ancestor can be entered only by its owner, who is this user or root. */
 function isHidden(directory: string): boolean {
   for (let path = dirname(directory); path !== dirname(path); path = dirname(path)) {
     const { mode, uid } = statSync(path);
@@ -59,7 +59,10 @@ function isHidden(directory: string): boolean {
   return false;
 }
 
-/** Whether we may tighten its mode: not the home directory itself, nor (for root) a system directory. */
+/**
+ * Reports whether the daemon may tighten the directory's mode: it must be neither the home directory nor, for root, a
+ * system directory.
+ */
 function isOfUser(directory: string): boolean {
   const home = homedir();
   if (directory === home || (statSync(directory).mode & STICKY) !== 0) return false;

@@ -5,7 +5,7 @@ import type { Folder } from '../../folder/service/folder.ts';
 import type { ControlContext } from '../base/context.ts';
 import { countShares } from './status.ts';
 
-/** @throws MtError ADDRESS_IN_USE */
+/** Starts the monitoring server with the daemon's metrics. @throws MtError ADDRESS_IN_USE */
 export async function monitorDaemon(port: number, context: ControlContext): Promise<Monitor> {
   const metrics = await createMetrics(context.about.version);
   describeDaemon(metrics, context);

@@ -15,9 +15,9 @@ import { findHeicDecoder } from '../../transfers/reader/heic.ts';
 import { OnlyHere } from '../../transfers/shares/copies.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
-/** `status` is about this daemon, so it waits only briefly for the leader and the join requests. */
+/** Timeout for reading the leader and the join requests. It is short because `status` is about this daemon. */
 const LEADER_MS_MAX = 500;
-/** A running tracker answers in milliseconds, even without a quorum. */
+/** Timeout of status queries. A running tracker responds in milliseconds, even without a quorum. */
 const TRACKERS_MS_MAX = 3_000;
 
 type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_decoder' | 'check_port' | 'gateway_address';
@@ -115,18 +115,18 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
   };
 }
 
-/** The trackers' answer, or without one the last that this cluster gave. */
+/** Returns the gateway's URL from the trackers, or the cached URL of this cluster if they do not respond. */
 async function gatewayUrlOf({ client, settings, trust }: ControlContext, wait: CallSettings): Promise<string | null> {
   const answer = client.tracker && (await readGatewayUrl(client, wait));
   const stored = settings.get('gateway');
   const known = stored && trust.pins.includes(stored.cluster_key) ? stored.url : null;
   if (answer === null) return known;
-  // The answer is good also if this disk is full.
+  // A failure to cache the URL, as on a full disk, does not fail the call.
   if (answer.url !== known) orNull(() => settings.set('gateway', { url: answer.url, cluster_key: trust.pins[0]! }));
   return answer.url;
 }
 
-/** Single shares and the files of folders, each name once. */
+/** Counts single shares and the files of folders, each name once. */
 export function countShares({ shares, folders }: ControlContext): { shared: number; outdated: number } {
   const { shared, outdated } = folders.files.counts();
   const singles = shares.records().filter((record) => shared === 0 || folders.files.named(record).length === 0);
@@ -145,7 +145,7 @@ function sayMapping({ address, problem }: NonNullable<ControlContext['about']['m
   return { address: address && formatAddress(address), problem };
 }
 
-/** The result when no tracker can be reached. */
+/** Returns the cluster status for the case that no tracker can be reached. */
 function allUnreachable(client: ControlContext['client']): TrackerStatus {
   const nothing = { term: null, last_index: null, commit_index: null, applied_index: null, lag: null };
   const byNumber = Map.groupBy(client.members(), ({ number }) => number);
@@ -159,7 +159,7 @@ function allUnreachable(client: ControlContext['client']): TrackerStatus {
   return { trackers, leader: null };
 }
 
-/** The number of join requests that wait for this user; 0 if no tracker answers in time. */
+/** Returns the number of join requests that wait for this user, or 0 if no tracker responds in time. */
 export async function requestsFor({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
   if (session.userId === null) return 0;
   return (await client.read('overview', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null))?.requests ?? 0;

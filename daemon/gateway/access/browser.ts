@@ -14,9 +14,9 @@ export class Browser {
   readonly userId: string;
   readonly client: TrackerClient;
   readonly access: ReadAccess;
-  /** For the page's progress bars. */
+  /** The running downloads, for the page's progress bars. */
   readonly downloads = new Set<DownloadRow>();
-  /** The trackers have said that the session is over. */
+  /** Set once the trackers have reported that the session is no longer valid. */
   isEnded = false;
   readonly #peers: PeerPort;
   readonly #fetcher: Fetcher;
@@ -25,7 +25,7 @@ export class Browser {
   #epoch: number | null = null;
   #isBeating = false;
 
-  /** @param client has the session. */
+  /** @param client a client with the session's token already set. */
   constructor(userId: string, client: TrackerClient, peers: PeerPort, log: Logger) {
     this.userId = userId;
     this.client = client;
@@ -42,7 +42,7 @@ export class Browser {
     await this.client.close();
   }
 
-  /** Shows it as online in `mt computers`, and tells the trackers where holders may dial back. */
+  /** Sends a heartbeat, which shows the session as online in `mt computers` and reports where holders may dial back. */
   async #beat(): Promise<void> {
     if (this.#isBeating || this.isEnded) return;
     this.#isBeating = true;

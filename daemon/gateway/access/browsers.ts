@@ -16,11 +16,11 @@ import { Browser } from './browser.ts';
 import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
 
-/** Each has a connection to a tracker. */
+/** The maximum number of active sessions. Each has a connection to a tracker. */
 const ACTIVE_MAX = 512;
 
 interface BrowsersParts {
-  /** Under the gateway's own key. */
+  /** The tracker client that uses the gateway's own key. */
   readonly client: TrackerClient;
   readonly trackers: Omit<TrackerClientOptions, 'identity'>;
   readonly peers: PeerPort;
@@ -37,16 +37,16 @@ export interface Login {
   readonly userId: string;
   readonly password: string;
   readonly visitor: string;
-  /** For `mt computers`. */
+  /** The name shown in `mt computers`. */
   readonly name: string;
   /** An invitation or a login code. */
   readonly code?: string | undefined;
-  /** The app's code or a recovery code. */
+  /** An authenticator code or a recovery code. */
   readonly otp?: string | undefined;
 }
 
 export class Browsers {
-  /** Of WebDAV clients. */
+  /** The cached password checks of WebDAV clients. */
   readonly passwords = new CheckedPasswords<Credential>();
   readonly #parts: BrowsersParts;
   readonly #pool = new Pool<Browser>(ACTIVE_MAX);
@@ -60,7 +60,8 @@ export class Browsers {
   }
 
   /**
-   * A user's WebDAV clients share one key, and so one session.
+   * Creates a session at the trackers and returns its credential. A user's WebDAV clients share one key, and so one
+   * session.
    * @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, INVALID_INVITATION, NO_QUORUM …
    */
   async logIn(kind: 'browser' | 'webdav', { userId, password, visitor, name, code, otp }: Login): Promise<Credential> {
@@ -79,7 +80,7 @@ export class Browsers {
       log.info({ user: userId, kind, visitor }, 'a member logged in');
       return { nonce, token: session, userId };
     } catch (error) {
-      // Without the name, in which people type their password by mistake.
+      // The user name is not logged, because people type their password there by mistake.
       const isWrongCode = otp !== undefined && isMtError(error, 'SECOND_FACTOR_NEEDED');
       if (isWrongCode || isMtError(error, 'BAD_CREDENTIALS')) log.warn({ kind, visitor }, 'a login failed');
       if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The login was not answered');
@@ -92,7 +93,10 @@ export class Browsers {
     return `${text}.${this.#mac('cookie', text).toString('hex')}`;
   }
 
-  /** @returns null unless this gateway made the cookie, so that a forged one costs no connection to the trackers. */
+  /**
+   * Parses a cookie and verifies its MAC, so that a forged cookie costs no connection to the trackers.
+   * @returns null unless this gateway issued the cookie.
+   */
   readCookie(cookie: string | undefined): Credential | null {
     const [, text, nonce, token, userId, mac] =
       /^((\w{32})\.(\w{32})\.(.{1,64}))\.([0-9a-f]{64})$/.exec(cookie ?? '') ?? [];
@@ -104,7 +108,11 @@ export class Browsers {
     return this.#pool.has(token);
   }
 
-  /** Knowing a credential proves nothing: the trackers decide each call of `work`. @throws MtError NOT_LOGGED_IN */
+  /**
+   * Runs `work` with the credential's pooled session. This authorises nothing: the trackers check each call that `work`
+   * makes.
+   * @throws MtError NOT_LOGGED_IN
+   */
   use<R>(credential: Credential, work: (browser: Browser) => Promise<R>): Promise<R> {
     return this.#pool.use(
       credential.token,
@@ -135,7 +143,10 @@ export class Browsers {
     return new Browser(userId, client, peers, log);
   }
 
-  /** The code's addresses are ignored, so that no stranger can make the gateway dial anything. */
+  /**
+   * Decodes an invitation code of this cluster. Its addresses are ignored, so that a visitor cannot make the gateway
+   * dial anything.
+   */
   invitationOf(code: string) {
     const { id, secret, fingerprint } = decodeInvitation(code);
     refuseServerCode({ id, secret });

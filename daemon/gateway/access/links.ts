@@ -1,4 +1,5 @@
-// Reading through links and app passwords. Every call to the trackers shows the link's pass, and peers are dialled with the link's own key.
+// Read access through links and app passwords. Every call to the trackers carries the link's pass, and peers are
+// dialled with the link's own key.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import * as v from 'valibot';
@@ -17,7 +18,7 @@ import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 const ACTIVE_MAX = 512;
-/** A link follows no event stream, so a download asks this often whether other holders have come online. */
+/** The interval at which a download polls for new holders, since a link has no event stream. */
 const HOLDERS_MS = 2_000;
 
 type Proof = NonNullable<LinkPass['proof']>;
@@ -31,17 +32,24 @@ export class Links {
     this.#parts = parts;
   }
 
-  /** Whether this pass was valid a moment ago. */
+  /** Reports whether this pass is in the pool, and so was valid recently. */
   isActive(pass: LinkPass): boolean {
     return this.#pool.has(keyOf(pass));
   }
 
-  /** @returns null if it needs its password. @throws MtError NO_SUCH_LINK, NO_QUORUM … */
+  /**
+   * Looks a link up at the trackers.
+   * @returns null if the link needs its password.
+   * @throws MtError NO_SUCH_LINK, NO_QUORUM …
+   */
   async open(pass: LinkPass, wait: CallSettings): Promise<LinkView | null> {
     return (await this.#parts.client.read('open_link', { pass }, wait)).link;
   }
 
-  /** @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, NO_SUCH_LINK */
+  /**
+   * Exchanges a link's password for the proof that its pass needs.
+   * @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, NO_SUCH_LINK
+   */
   async unlock(secret: LinkPass['secret'], password: string, visitor: string): Promise<Proof> {
     if (!v.is(passwordSchema, password)) throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
     try {
@@ -53,7 +61,7 @@ export class Links {
     }
   }
 
-  /** @param pass one that the trackers have accepted. */
+  /** Runs `work` with the link's pooled read access. @param pass a pass that the trackers have accepted. */
   use<R>(pass: LinkPass, work: (access: ReadAccess) => Promise<R>): Promise<R> {
     const make = async () => {
       const identity = await makeDaemonIdentity(Date.now(), linkKeyOf(pass.secret));

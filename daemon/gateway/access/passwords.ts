@@ -1,12 +1,16 @@
-// Remembers what the trackers said about passwords. Clients with Basic authentication send theirs with every request, and the trackers need
-// 60 ms for each. So a verified password keeps working while others guess, and a client that repeats a wrong one is counted once a minute.
+// Caches the results of the trackers' password checks. Clients with Basic authentication send their password with every
+// request, and each check takes 60 ms. With the cache, a verified password keeps working while others guess, and a
+// client that repeats a wrong password is counted once a minute.
 //
-// A verdict holds only for the address that got it. Otherwise a guesser who is being throttled could still tell a right guess.
+// A result holds only for the address that got it. Otherwise a throttled attacker could still recognise a correct
+// guess.
 import { createHmac, randomBytes } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
 
-/** A busy tracker checks passwords after its other work. */
+/**
+ * Call options for a password check. The timeout is long because a busy tracker checks passwords after its other work.
+ */
 export const PASSWORD_WAIT = { timeoutMs: 45_000 } as const;
 const REMEMBERED_MAX = 4_096;
 export const REFUSED_MS = 60_000;
@@ -18,10 +22,13 @@ export interface PasswordAttempt {
   readonly password: string;
 }
 
-/** `T` is what a right password buys. The trackers still judge it at each use. */
+/**
+ * A cache of password checks. `T` is the credential that a correct password yields; the trackers still validate it at
+ * each use.
+ */
 export class CheckedPasswords<T extends object> {
   readonly #key = randomBytes(32);
-  /** Apart from the refused ones, so that guesses displace none. */
+  /** Successful checks, kept apart from the failed ones so that guesses cannot evict them. */
   readonly #verified = new LRUCache<string, T>({ max: REMEMBERED_MAX });
   readonly #refused = new LRUCache<string, MtError>({ max: REMEMBERED_MAX, ttl: REFUSED_MS, ttlResolution: 0 });
   readonly #running = new Map<string, Promise<T>>();
@@ -30,7 +37,10 @@ export class CheckedPasswords<T extends object> {
     return this.#verified.has(this.#macOf(attempt));
   }
 
-  /** @param verify asks the trackers. Equal attempts share one call. */
+  /**
+   * Returns the cached credential, throws the cached refusal, or else calls `verify`.
+   * @param verify queries the trackers. Concurrent equal attempts share one call.
+   */
   async check(attempt: PasswordAttempt, verify: () => Promise<T>): Promise<T> {
     const mac = this.#macOf(attempt);
     const known = this.#verified.get(mac) ?? this.#running.get(mac);
@@ -48,7 +58,7 @@ export class CheckedPasswords<T extends object> {
     return await running;
   }
 
-  /** What the password bought has ended. */
+  /** Drops a cached credential that has expired or was revoked. */
   forget(attempt: PasswordAttempt): void {
     this.#verified.delete(this.#macOf(attempt));
   }

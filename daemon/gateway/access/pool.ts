@@ -26,7 +26,10 @@ export class Pool<T extends { close(): unknown }> {
     return this.#all.has(key);
   }
 
-  /** @throws MtError OVERLOADED if the pool is full and all of it is in use. */
+  /**
+   * Runs `work` with the value for `key`, which `make` creates if needed.
+   * @throws MtError OVERLOADED if the pool is full and no entry is idle.
+   */
   async use<R>(key: string, make: () => Promise<T>, work: (value: T) => Promise<R>): Promise<R> {
     if (!this.#all.has(key) && this.#all.size >= this.#sizeMax) {
       const idle = [...this.#all].find(([, { users }]) => users === 0);

@@ -1,9 +1,9 @@
-// Says why an attempt to get a certificate failed, and what to check.
+// Explains why an attempt to get a certificate failed, and what to check.
 import { toMtError } from '../../../codec/errors.ts';
 import type { AcmeArguments } from '../process/acme-arguments.ts';
 import { AcmeError } from './transport.ts';
 
-/** @param port on which the gateway listens. */
+/** Returns the message for a failed attempt. @param port the port on which the gateway listens. */
 export function explain(error: unknown, { domain, directory }: AcmeArguments, port: number): string {
   if (!(error instanceof AcmeError)) return `${toMtError(error).message}.`;
   const ca = `The certificate authority at ${new URL(directory).host}`;

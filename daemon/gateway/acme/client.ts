@@ -4,7 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { AcmeError, type Answer, parsed, problemSchema, refusal, send } from './transport.ts';
 
-/** RFC 8555 §6.5: a CA may refuse any nonce, and its refusal carries the next one. */
+/**
+ * The maximum number of tries on `badNonce`. A CA may refuse any nonce, and its refusal carries the next one (RFC 8555
+ * §6.5).
+ */
 const NONCE_TRIES_MAX = 10;
 const POLL = { minMs: 250, maxMs: 10_000, totalMs: 180_000 } as const;
 
@@ -37,18 +40,21 @@ const authorizationSchema = v.object({
 
 export interface Order {
   readonly domain: string;
-  /** PKCS #10, as DER. */
+  /** The certificate signing request: PKCS #10, as DER. */
   readonly request: Uint8Array;
   /** The `certificateIdOf` this CA's previous certificate. */
   readonly replaces: string | null;
-  /** Resolves once the listener answers the challenge. @param digest SHA-256 of the key authorization. */
+  /**
+   * Installs the challenge, and resolves once the listener serves it.
+   * @param digest SHA-256 of the key authorization.
+   */
   present(digest: Uint8Array): Promise<void>;
 }
 
 export class AcmeClient {
   readonly #directory: v.InferOutput<typeof directorySchema>;
   readonly #key: KeyObject;
-  /** Its members are in the order that a thumbprint needs (RFC 7638 §3.3). */
+  /** The account's public key, with its members in the order that a thumbprint needs (RFC 7638 §3.3). */
   readonly #jwk: object;
   readonly #signal: AbortSignal;
   #accountUrl: string | null = null;
@@ -78,7 +84,11 @@ export class AcmeClient {
     return client;
   }
 
-  /** @returns the certificate with its chain, as PEM. @throws AcmeError */
+  /**
+   * Places an order, completes its challenge and finalises it.
+   * @returns the certificate with its chain, as PEM.
+   * @throws AcmeError
+   */
   async issue(wanted: Order): Promise<string> {
     const created = await this.#createOrder(wanted);
     const url = locationOf(created);
@@ -91,7 +101,10 @@ export class AcmeClient {
     return (await this.#post(certificate, null)).text;
   }
 
-  /** RFC 9773 §5. The CA refuses `replaces` if another order or account has that certificate, as after a crash or a restore. */
+  /**
+   * Creates an order, with `replaces` if possible (RFC 9773 §5). The CA refuses that field if another order or account
+   * has the certificate, as after a crash or a restore.
+   */
   async #createOrder({ domain, replaces }: Order): Promise<Answer> {
     const { newOrder, renewalInfo } = this.#directory;
     const order = { identifiers: [{ type: 'dns', value: domain }] };
@@ -119,7 +132,7 @@ export class AcmeClient {
     throw new AcmeError('challenge', message, { type });
   }
 
-  /** Reads a resource until it has left a status. */
+  /** Polls a resource until its status differs from `status`. */
   async #poll<T extends { status: string }>(
     url: string,
     schema: v.GenericSchema<unknown, T>,
@@ -136,7 +149,10 @@ export class AcmeClient {
     throw new AcmeError('unreachable', `the order is still ${status} after ${POLL.totalMs / 60_000} minutes`);
   }
 
-  /** @param payload null reads the resource (§6.3, "POST-as-GET"). */
+  /**
+   * Sends a signed request, and retries on `badNonce`.
+   * @param payload null reads the resource (§6.3, "POST-as-GET").
+   */
   async #post(url: string, payload: object | null): Promise<Answer> {
     for (let tries = 1; ; tries++) {
       const nonce = this.#nonce ?? (await send('HEAD', this.#directory.newNonce, null, this.#signal)).nonce;
@@ -151,7 +167,7 @@ export class AcmeClient {
     }
   }
 
-  /** A JWS in its flattened form (§6.2). */
+  /** Returns a JWS in its flattened form (§6.2). */
   #signed(fields: { url: string; nonce: string | null }, content: object | null): string {
     const signer = this.#accountUrl === null ? { jwk: this.#jwk } : { kid: this.#accountUrl };
     const header = base64url(JSON.stringify({ alg: 'ES256', ...signer, ...fields }));

@@ -10,12 +10,12 @@ import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { ownHosts } from '../../base/system/network.ts';
 import type { GatewayArguments } from '../process/arguments.ts';
 
-/** Docker's and Podman's. */
+/** The files that identify a Docker or Podman container. */
 const CONTAINER_MARKS = ['/.dockerenv', '/run/.containerenv'];
 
 export interface Listening {
   readonly port: number;
-  /** What its operator must do because it could not take port 443. */
+  /** Instructions for the administrator if the gateway could not bind port 443. */
   readonly notice?: string | undefined;
   /** This user may not listen on port 443. */
   readonly isDenied?: boolean;
@@ -25,7 +25,10 @@ interface Server {
   listen(host: string | null, port: number): Promise<number>;
 }
 
-/** @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT */
+/**
+ * Binds the gateway's port. With ACME and no explicit address, falls back from port 443 to the default port.
+ * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
+ */
 export async function listenForBrowsers(
   server: Server,
   { listen, acme }: Pick<GatewayArguments, 'listen' | 'acme'>,
@@ -48,7 +51,9 @@ export async function listenForBrowsers(
   }
 }
 
-/** Whether the name has only public addresses of this computer, so that no router can forward a port. */
+/**
+ * Reports whether the domain resolves only to public addresses of this computer, so that no router can forward a port.
+ */
 export async function leadsStraightHere(domain: string): Promise<boolean> {
   const found = await lookup(domain, { all: true }).catch(() => []);
   const own = ownHosts().filter((host) => reachOf(`https://${formatAddress({ host, port: HTTPS_PORT })}`) === 'public');
@@ -56,8 +61,9 @@ export async function leadsStraightHere(domain: string): Promise<boolean> {
 }
 
 /**
- * Unlike a capability of the executable, the setting outlasts an upgrade, and applies to a container on the host's network. `sysctl -w` prints
- * the line that its configuration file needs.
+ * Returns instructions for allowing port 443 by sysctl. Unlike a capability of the executable, the setting outlasts an
+ * upgrade, and applies to a container on the host's network. `sysctl -w` prints the line that its configuration file
+ * needs.
  */
 function howToAllow(): string {
   const where = CONTAINER_MARKS.some((path) => existsSync(path)) ? " on the container's host" : '';

@@ -7,14 +7,17 @@ import * as v from 'valibot';
 import packageJson from '../../../package.json' with { type: 'json' };
 
 const ANSWER_MS_MAX = 30_000;
-/** The largest answer is a chain of a few certificates. */
+/** The size limit of a response. The largest is a chain of a few certificates. */
 const ANSWER_BYTES_MAX = 128 * 1024;
 const DETAIL_LENGTH_MAX = 400;
 
-/** RFC 8555 §6.7. */
+/** A problem document (RFC 8555 §6.7). */
 export const problemSchema = v.object({ type: v.nullish(v.string()), detail: v.nullish(v.string()) });
 
-/** `untrusted`: the CA's own certificate. `foreign`: the answer is not ACME. `challenge`: the CA could not verify the name. */
+/**
+ * The kind of an ACME failure. `untrusted`: the CA's own certificate is not trusted. `foreign`: the response is not
+ * ACME. `challenge`: the CA could not verify the name.
+ */
 export type Failure = 'unreachable' | 'untrusted' | 'foreign' | 'refused' | 'challenge';
 
 export class AcmeError extends Error {
@@ -29,7 +32,7 @@ export class AcmeError extends Error {
     message: string,
     more: Partial<Pick<AcmeError, 'type' | 'nonce' | 'retryAfterMs'>> = {},
   ) {
-    // The CA's words reach terminals.
+    // Strip control characters, because the CA's message reaches terminals.
     super(message.replaceAll(/[\p{Cc}\p{Cf}]+/gu, ' ').slice(0, DETAIL_LENGTH_MAX));
     this.failure = failure;
     this.type = more.type ?? null;
@@ -46,7 +49,7 @@ export interface Answer {
   readonly retryAfterMs: number | null;
 }
 
-/** @throws AcmeError unless the status is 2xx. */
+/** Sends one request to the CA. @throws AcmeError unless the status is 2xx. */
 export async function send(method: string, url: string, body: string | null, signal: AbortSignal): Promise<Answer> {
   const answer = await exchange(method, url, body, signal);
   const { status, text, nonce, retryAfterMs } = answer;
@@ -100,7 +103,7 @@ async function exchange(method: string, url: string, body: string | null, signal
   }
 }
 
-/** RFC 9110 §10.2.3: seconds, or a date. */
+/** Parses Retry-After, which is seconds or a date (RFC 9110 §10.2.3), into milliseconds. */
 function delayOf(retryAfter: string): number | null {
   const delayMs = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1_000 : Date.parse(retryAfter) - Date.now();
   return delayMs > 0 ? delayMs : null;

@@ -1,21 +1,26 @@
-// The names under which a password that only adds reads its numbered files back. A client checks what it has sent, and would otherwise find
-// another file there. An alias counts only while the numbered file has that content. If one is lost, the client sends the file once more.
+// Aliases for add-only app passwords. An upload to a taken name is stored under a numbered name, and its alias shows it
+// to the uploader under the requested name. A client verifies what it has sent, and would otherwise find another file
+// there. An alias is valid only while the numbered file has the uploaded content. If an alias is lost, the client sends
+// the file once more.
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { Sqlite } from '../../storage/database/store.ts';
 
-/** Of all passwords. The oldest go first, which also clears those of ended passwords. */
+/**
+ * The maximum number of aliases across all passwords. The oldest are deleted first, which also clears those of revoked
+ * passwords.
+ */
 const ALIASES_MAX = 100_000;
 const IN_DIRECTORY = 'FROM dav_aliases WHERE owner = ? AND directory = ?';
 
-/** The columns are described in process/data-dir.ts. */
+/** A row of `dav_aliases`. The columns are described in process/data-dir.ts. */
 export interface Alias {
   readonly asked: string;
   readonly stored: string;
   readonly hash: string;
 }
 
-/** Those of one password. A directory is an entry id. */
+/** The aliases of one app password. Directories are given by entry id. */
 export class Aliases {
   readonly #db: Sqlite;
   readonly #owner: string;
@@ -33,7 +38,10 @@ export class Aliases {
     return this.#select(directory, '');
   }
 
-  /** Records where an upload went. One that kept its name needs a row only if another alias would hide it. */
+  /**
+   * Records the name under which an upload was stored. An upload that kept its name needs a row only if another alias
+   * would hide it.
+   */
   note(directory: number, { asked, stored, hash }: Alias): void {
     const db = this.#db;
     db.transaction(() => {
@@ -50,7 +58,10 @@ export class Aliases {
   }
 }
 
-/** Renames the nodes of one directory, page by page. The nodes with an asked name come last, when it is known which aliases count. */
+/**
+ * Applies aliases to a directory's listing, page by page. Nodes with a requested name come last, when it is known which
+ * aliases are valid.
+ */
 export class AliasedListing {
   readonly #byStored: ReadonlyMap<string, Alias[]>;
   readonly #byAsked: Map<string, TreeNode | null>;

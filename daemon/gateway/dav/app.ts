@@ -35,15 +35,18 @@ interface AppParts {
   readonly signal: AbortSignal;
 }
 
-/** Its paths are below the password's directory, which is ''. */
+/** The access of one request through an app password. Paths are relative to the password's directory, which is ''. */
 export class App {
   readonly context: RouteContext;
   readonly view: AppView;
-  /** Identifies the password, and is no secret. */
+  /** Identifies the password. It is not secret. */
   readonly owner: string;
-  /** Aborted when the client has gone, or the password has ended. */
+  /** Aborted when the client disconnects, or the password expires or is revoked. */
   readonly signal: AbortSignal;
-  /** The group's paths at which clients find its directory. After a rename, the address that a phone has stored keeps working. */
+  /**
+   * The group paths at which clients find the password's directory. After a rename, the address that a phone has stored
+   * keeps working.
+   */
   readonly roots: readonly string[];
   readonly aliases: Aliases;
   readonly #secret: LinkPass['secret'];
@@ -61,7 +64,7 @@ export class App {
     this.#access = access;
   }
 
-  /** The URL path of its group. */
+  /** The URL path of the password's group. */
   get base(): string {
     return `/dav/${this.view.group_id}`;
   }
@@ -71,7 +74,7 @@ export class App {
     return this.#rules;
   }
 
-  /** @returns null if the group's path is outside its directory. */
+  /** Makes a group path relative to the password's directory. @returns null if the path is outside that directory. */
   pathOf(groupPath: string): string | null {
     const root = this.roots.find((one) => one === groupPath || isBelow(groupPath, one));
     return root === undefined ? null : groupPath.slice(root === '' ? 0 : root.length + 1);
@@ -81,13 +84,13 @@ export class App {
     return path === '' ? this.view.path : join(this.view.path, path);
   }
 
-  /** Its directory. @param revision null: the newest at each call. */
+  /** Returns the tree of the password's directory. @param revision null reads the newest revision at each call. */
   tree(revision: number | null = null): GroupTree {
     const { group_id: groupId, path: root } = this.view;
     return this.context.downloads.treeOf({ access: this.#access, groupId, revision, root });
   }
 
-  /** Its directory as it is now, whatever changes later. */
+  /** Returns the tree of the password's directory, pinned to the current revision. */
   async frozenTree(): Promise<GroupTree> {
     const top = { groupId: this.view.group_id, path: this.view.path, revision: null };
     return this.tree((await this.#access.paths.findEntry(top, this.#wait)).revision);
@@ -120,14 +123,16 @@ export class App {
     log.info({ user, group, size: decodeManifest(manifest).size }, 'an app uploaded a file');
   }
 
-  /** Members' folders would never fetch an ignored name. @throws MtError */
+  /** Refuses an ignored path, which members' folders would never fetch. @throws MtError */
   async requireSynced(path: string, isDirectory: boolean): Promise<void> {
     const rule = await this.ignoredBy(path, isDirectory);
     if (rule !== null)
       throw new MtError('FORBIDDEN', ignored(this.groupPathOf(path), rule).message, 'Choose another name.');
   }
 
-  /** The rule that ignores a path. The .gitignore files above the password's directory cannot be read. */
+  /**
+   * Returns the rule that ignores a path, or null. The .gitignore files above the password's directory cannot be read.
+   */
   async ignoredBy(path: string, isDirectory: boolean): Promise<string | null> {
     const groupPath = this.groupPathOf(path);
     const group = this.context.downloads.treeOf({ access: this.#access, groupId: this.view.group_id, revision: null });
@@ -140,7 +145,7 @@ export class App {
   }
 }
 
-/** The entry id of the directory in which a new name is to be. @throws DavRefusal */
+/** Returns the entry id of a new name's parent directory. @throws DavRefusal if the parent does not exist. */
 export function requireParent({ path, directory }: Pick<AppStat, 'directory'> & { readonly path: string }): number {
   if (directory !== null) return directory;
   throw new DavRefusal(409, `There is no directory that can take "${lastName(path)}"`, 'Make it first.');

@@ -1,4 +1,5 @@
-// PUT, MKCOL and DELETE. A change is answered only once it is durable and published; one of a staged name, once it is durable.
+// PUT, MKCOL and DELETE. The response is sent only once the change is durable and, unless the name is staged,
+// published.
 import { manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
@@ -53,7 +54,11 @@ export async function remove(request: WriteRequest): Promise<void> {
   request.answer(204);
 }
 
-/** The rules for a name that is to be written. @param from a path that may take another case of its own name. @throws MtError */
+/**
+ * Checks that a name may be written: its parent exists, it is not ignored, and no sibling differs from it only in case.
+ * @param from the source of a move, which may change the case of its own name.
+ * @throws MtError
+ */
 export async function requireUsableName(
   request: WriteRequest,
   place: Place,
@@ -65,7 +70,7 @@ export async function requireUsableName(
   requireParent(place);
   if (isStaged(request, path, kind)) return;
   await app.requireSynced(path, kind === 'directory');
-  // The trackers number it.
+  // The trackers give the file a numbered name on a collision.
   if (app.view.add && kind === 'file') return;
   if (similar !== null && join(parentOf(path), similar) !== from) throw differsInCase(similar);
 }
@@ -79,7 +84,7 @@ export async function makeDirectory(request: WriteRequest, path: string): Promis
   await request.files.makeDirectory(requireParent(await request.placeAt(path)), path);
 }
 
-/** Publishes a file, or stages it if its name says so. @returns its entity tag. */
+/** Publishes a file, or stages it if it has a temporary name. @returns its entity tag. */
 export async function store(
   { app, files }: WriteRequest,
   place: Place,
@@ -108,12 +113,12 @@ export async function store(
       return app.publish({ directory, name: lastName(path), expect, mtime_ms: content.mtimeMs }, manifest);
     },
   });
-  // It is a placeholder, or the group's rules have changed since it was staged.
+  // The staged file is a placeholder, or the group's rules have changed since it was staged.
   if (place.staged) await files.remove(place.staged);
   return etagOfHash(hash);
 }
 
-/** Removes what is at the place. The group's files go to the Trash. */
+/** Removes a resource with its lock and staged files. The group's files go to the Trash. */
 export async function clear(request: WriteRequest, place: Place, expect: Expected): Promise<void> {
   const { path, entry, staged, below } = place;
   const { app, files } = request;

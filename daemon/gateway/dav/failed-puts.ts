@@ -10,7 +10,10 @@ export class FailedPuts {
   /** Hashes of a credential and an address, the oldest first. */
   readonly #keys = new Set<string>();
 
-  /** A PUT counts as failed until it is answered with success, because its client may notice a dead connection first. */
+  /**
+   * Tracks a PUT from rclone. It counts as failed until a success response is sent, because the client may notice a
+   * dead connection first.
+   */
   watch(exchange: Exchange): void {
     const { request, response } = exchange;
     if (request.method !== 'PUT' || !request.headers['user-agent']?.startsWith('rclone/')) return;
@@ -19,7 +22,10 @@ export class FailedPuts {
     response.once('finish', () => response.statusCode < 300 && this.#keys.delete(key));
   }
 
-  /** @throws DavRefusal, with a status that rclone does not retry at once. */
+  /**
+   * Refuses the first DELETE after a failed PUT.
+   * @throws DavRefusal, with a status that rclone does not retry at once.
+   */
   refuseCleanUp(exchange: Exchange): void {
     if (exchange.request.method !== 'DELETE' || !this.#keys.delete(keyOf(exchange))) return;
     throw new DavRefusal(409, 'The failed upload has left nothing to delete', 'To delete the file itself, try again.');

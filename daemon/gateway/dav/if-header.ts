@@ -1,7 +1,7 @@
 // WebDAV's If header (RFC 4918 §10.4): lists of lock tokens and entity tags. It holds if all conditions of any one list do.
 import { MtError } from '../../../codec/errors.ts';
 
-/** A list may name an address of its own, about which the trackers have to be asked. */
+/** The maximum number of lists. Each may name another resource, which costs a query to the trackers. */
 const LISTS_MAX = 32;
 
 interface Condition {
@@ -11,12 +11,12 @@ interface Condition {
 }
 
 export interface IfList {
-  /** null: the request's own. */
+  /** The list's resource tag; null for the request's own resource. */
   readonly address: string | null;
   readonly conditions: Condition[];
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses an If header. @throws MtError INVALID_ARGUMENT */
 export function parseIf(header: string): IfList[] {
   const invalid = () => new MtError('INVALID_ARGUMENT', `The If header is malformed, or has over ${LISTS_MAX} lists`);
   const lists: IfList[] = [];
@@ -36,7 +36,7 @@ export function parseIf(header: string): IfList[] {
   return lists;
 }
 
-/** @param state of the list's resource. */
+/** Reports whether all conditions of a list hold. @param state the lock token and entity tag of the list's resource. */
 export function holds({ conditions }: IfList, state: Readonly<Record<Condition['kind'], string | undefined>>): boolean {
   return conditions.every(({ isNegated, kind, value }) => (state[kind] === value) !== isNegated);
 }

@@ -1,10 +1,11 @@
-// The tokens of WebDAV locks, which outlive a restart. A file's lock is the group's, and the trackers decide when it ends: a token counts
-// only while the very lock that it was given for is in force. So `mt unlock` ends it too. A staged name has no lock but its token.
+// The tokens of WebDAV locks, which survive a restart. A file's lock belongs to the group, and the trackers decide when
+// it expires. A token is valid only while the lock that it was issued for is in force, so `mt unlock` revokes it too. A
+// staged name has only a token.
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import type { Sqlite } from '../../storage/database/store.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 
-/** The columns are described in process/data-dir.ts. */
+/** A row of `dav_locks`. The columns are described in process/data-dir.ts. */
 export interface DavLock {
   readonly resource: string;
   readonly owner: string;
@@ -22,7 +23,7 @@ export class LockTable {
     this.#db = db;
   }
 
-  /** The one in force. @param group the group's lock of the resource. */
+  /** Returns the resource's WebDAV lock, if it is in force. @param group the group's lock of the resource. */
   find(resource: string, group: LockRow | null): DavLock | undefined {
     const lock = this.#db.prepare('SELECT * FROM dav_locks WHERE resource = ?').get(resource) as DavLock | undefined;
     if (lock?.since !== (group?.since ?? null)) return undefined;

@@ -46,14 +46,17 @@ export async function unlock(request: WriteRequest): Promise<void> {
   request.answer(204);
 }
 
-/** Ends a lock. @param place where its file is now. */
+/** Releases a lock. @param place the current location of the locked file. */
 export async function release(request: WriteRequest, place: Place, held: DavLock): Promise<void> {
   if (request.lockableAt(place) && request.lockOf(place)?.token === held.token)
     await request.app.edit({ op: 'unlock', path: place.path });
   request.locks.remove(held);
 }
 
-/** The content of `lockdiscovery`. Another password's token is left out, and a lock that came from elsewhere names its user. */
+/**
+ * Returns the content of `lockdiscovery`. Another password's token is left out, and a lock that came from elsewhere
+ * names its user.
+ */
 export async function discoverLocks(request: WriteRequest): Promise<string> {
   const place = await request.placeToRead();
   const held = request.lockOf(place);
@@ -73,10 +76,11 @@ async function take(request: WriteRequest, first: Place, holder: string, lifeMs:
   const isFree = (held: DavLock | undefined) => !held || (held.owner === app.owner && held.is_vacated === 1);
   const before = request.lockOf(first);
   const group = first.entry?.lock;
-  // An automatic lock without a token is that of a document which is open in a folder. UNLOCK would end it, even if it is this user's.
+  // An automatic lock without a token belongs to a document that is open in a folder. Refuse even if it is this user's,
+  // since UNLOCK would release it.
   if (!isFree(before) || (!before && group?.automatic)) throw lockedBy(group?.user_id ?? app.view.user_id, first);
   if (!exists(first)) {
-    // RFC 4918 §7.3.
+    // Locking an unmapped URL creates an empty file (RFC 4918 §7.3).
     await requireUsableName(request, first, 'file');
     await store(request, first, emptyContent(), 'nothing');
   }
@@ -110,12 +114,15 @@ async function refresh(request: WriteRequest, place: Place, lifeMs: number): Pro
   return refreshed;
 }
 
-/** Shorter than a UUID, because entity tags are long, and litmus cuts an If header with both at 200 bytes. */
+/**
+ * Generates a lock token. It is shorter than a UUID, because entity tags are long, and litmus cuts an If header with
+ * both at 200 bytes.
+ */
 function newToken(): string {
   return `urn:mt-lock:${randomBytes(10).toString('hex')}`;
 }
 
-/** Clients send text or an address, and recognise their own lock by it. */
+/** Returns the lock's owner as XML. Clients send text or a URL, and recognise their own lock by it. */
 function holderOf(info: XmlElement): string {
   const owner = childOf(info, 'owner');
   const href = childOf(owner, 'href');

@@ -48,7 +48,9 @@ export async function move(request: WriteRequest): Promise<void> {
   request.answer(exists(to) ? 204 : 201);
 }
 
-/** A copy that fails part of the way is answered with the error, since clients take 207 for success. What was copied stays. */
+/**
+ * Handles COPY. A partial failure responds with the error, since clients take 207 for success. What was copied stays.
+ */
 export async function copy(request: WriteRequest): Promise<void> {
   const { app, files } = request;
   const [from, to] = await placesOf(request);
@@ -93,7 +95,10 @@ async function placesOf(request: WriteRequest): Promise<[from: Place, to: Place]
   throw new MtError('FORBIDDEN', 'The source and the destination are the same, or one contains the other');
 }
 
-/** If the name of its backup is refused, vim on rclone's mount deletes the document and loses the edit. */
+/**
+ * Returns how the destination is staged, or null if it is published. An ignored backup name is staged too: if it were
+ * refused, vim on rclone's mount would delete the document and lose the edit.
+ */
 async function stagedKindAfterMove({ app, files }: WriteRequest, from: Place, to: Place): Promise<StagedKind | null> {
   if (!isFileOrFree(from)) return null;
   const kind = files.kindOf(to.path);
@@ -132,7 +137,7 @@ async function moveEntry(request: WriteRequest, from: Place, to: Place, to_expec
   if (to.staged) await files.remove(to.staged);
 }
 
-/** After a failure, the files that have not moved are still staged. */
+/** Moves a staged directory file by file. After a failure, the files that have not moved are still staged. */
 async function moveStagedDirectory(request: WriteRequest, from: Place, to: Place, expect: Expected): Promise<void> {
   const { app, files } = request;
   const moves = [...from.below].map(([relative, staged]) => ({ path: join(to.path, relative), staged }));
@@ -180,7 +185,10 @@ async function moveToStaged(
   await files.put(slot, contentOf(tree, node, app.signal), { entry: entry!.id, hash: node.hash });
 }
 
-/** @param admit is left out for a repeated request, whose first attempt may have changed what it checks. */
+/**
+ * Publishes a staged file at the destination.
+ * @param admit is skipped for a repeated request, whose first attempt may have changed what it checks.
+ */
 async function publishStaged(
   request: WriteRequest,
   from: Place,
@@ -195,14 +203,20 @@ async function publishStaged(
   if (to.staged) await request.files.remove(to.staged);
 }
 
-/** A file gets a new version, and anything else has to go first. @returns what the trackers must then find. */
+/**
+ * Removes the destination unless it is a file, which gets a new version instead.
+ * @returns what the trackers must then find.
+ */
 async function clearUnlessFile(request: WriteRequest, place: Place, expect: Expected): Promise<Expected> {
   if (isFileOrFree(place)) return expect;
   await clear(request, place, expect);
   return 'nothing';
 }
 
-/** Before a destination is removed for them. @throws MtError NO_SEEDERS, `contentGone` */
+/**
+ * Checks that the nodes' content is available, before a destination is removed for them.
+ * @throws MtError NO_SEEDERS, `contentGone`
+ */
 function requireAvailable(nodes: readonly TreeNode[]): void {
   for (const { path, availability } of nodes) {
     if (availability === 'gone') throw contentGone(path);
@@ -211,7 +225,7 @@ function requireAvailable(nodes: readonly TreeNode[]): void {
   }
 }
 
-/** Each directory comes before what it holds. @throws MtError TOO_LARGE */
+/** Lists all descendants, parents first. @throws MtError TOO_LARGE */
 async function nodesBelow(tree: FileTree, top: TreeNode, signal: AbortSignal): Promise<TreeNode[]> {
   const all = [top];
   for (const { kind, path } of all) {

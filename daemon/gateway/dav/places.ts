@@ -1,4 +1,4 @@
-// What an app password finds at a path: the group's entry, its own numbered file, or what it has staged.
+// Resolves a path for an app password: to the group's entry, the password's numbered file, or its staged files.
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { AppStat } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -7,14 +7,17 @@ import type { App } from './app.ts';
 import type { Below, StagedFiles } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 
-/** A path in the password's directory. Below a staged directory, `directory` is the entry that holds that one. */
+/**
+ * A resolved path in the password's directory. Below a staged directory, `directory` is the entry that contains the
+ * staged directory.
+ */
 export interface Place extends Omit<AppStat, 'may_write'> {
   readonly path: string;
-  /** Where `entry` is. It differs from `path` for an alias. */
+  /** The path of `entry`. It differs from `path` for an alias. */
   readonly entryPath: string;
-  /** It hides an entry of its name. */
+  /** The staged file at the path, which hides an entry of the same name. */
   readonly staged: Staged | undefined;
-  /** Empty unless this is a staged directory. */
+  /** The staged files below the path. Empty unless this is a staged directory. */
   readonly below: Below;
 }
 

@@ -18,7 +18,9 @@ import { exists, type Place } from './places.ts';
 import { nothingThere } from './refusals.ts';
 import type { WriteRequest } from './write-request.ts';
 
-/** Windows gives up a copy unless its other times and attributes are accepted too. */
+/**
+ * The namespace of Windows' properties. Windows aborts a copy unless its other times and attributes are accepted too.
+ */
 const MICROSOFT = 'urn:schemas-microsoft-com:';
 
 export async function proppatch(request: WriteRequest): Promise<void> {
@@ -62,7 +64,10 @@ async function checksumAt(app: App, { entry, entryPath }: Place): Promise<string
   return node?.kind === 'file' ? `sha1:${node.sha1}` : null;
 }
 
-/** Windows sends a date, and rclone Unix seconds. @returns Unix ms; null for another property. */
+/**
+ * Parses a modification time property: a date from Windows, or Unix seconds from rclone.
+ * @returns Unix ms; null for another property.
+ */
 function mtimeOf({ uri, local, text }: XmlElement): number | null {
   const isTime =
     uri === DAV ? /^(get)?lastmodified$/.test(local) : uri === MICROSOFT && local === 'Win32LastModifiedTime';

@@ -11,7 +11,9 @@ export class DavRefusal extends MtError {
   }
 }
 
-/** An edit names a version only if its request has a condition. */
+/**
+ * Returns the HTTP status for an error. A version conflict is 412, since only a conditional request names a version.
+ */
 export function davStatusOf(error: MtError): number {
   if (error instanceof DavRefusal) return error.status;
   return error.code === 'VERSION_CONFLICT' ? 412 : statusOf(error);

@@ -42,7 +42,10 @@ const WRITES = new Map<string, (request: WriteRequest) => Promise<void>>(
   }),
 );
 const ALL_METHODS = [...READ_METHODS, ...WRITES.keys()];
-/** Of a browser extension, or of an app that is built on a browser. No web page can send it. */
+/**
+ * Matches the Origin of a browser extension, or of an app that is built on a browser. No web page can send such an
+ * Origin.
+ */
 const PROGRAM_ORIGIN = /^(?!https?:)[a-z][a-z\d+.-]*:\/\//i;
 
 export class DavRoutes {
@@ -62,7 +65,8 @@ export class DavRoutes {
     const { request, response } = exchange;
     const credentials = basicCredentialsOf(exchange);
     if (!credentials) await this.#context.guard.chargeStranger(exchange);
-    // Windows, Finder and LibreOffice ask this before they send a password, and never write to a server without class 2.
+    // Windows, Finder and LibreOffice send OPTIONS before they send a password, and never write to a server without
+    // class 2.
     if (request.method === 'OPTIONS' && (!credentials || pathOf(exchange) === '/'))
       return answerOptions(response, ALL_METHODS);
     try {
@@ -95,7 +99,7 @@ export class DavRoutes {
         this.#readAsMember(exchange, browser),
       );
     };
-    // The session has ended, perhaps with a change of the password.
+    // If the session is no longer valid, perhaps after a password change, log in again once.
     await attempt().catch((error: unknown) => {
       if (!isMtError(error, 'NOT_LOGGED_IN') || response.headersSent) throw error;
       browsers.passwords.forget(sent);
@@ -103,7 +107,10 @@ export class DavRoutes {
     });
   }
 
-  /** Asks the trackers before the body is read, so that the request can be repeated after a new login. */
+  /**
+   * Serves a read under a member's session. It queries the trackers before the body is read, so that the request can be
+   * repeated after a new login.
+   */
   async #readAsMember(exchange: Exchange, browser: Browser): Promise<void> {
     const { client, access } = browser;
     const groupId = groupIdOf(exchange);
@@ -120,7 +127,10 @@ export class DavRoutes {
     await this.#read(exchange, memberOf(browser), { groupId }, { tree, base: `/dav/${groupId}` });
   }
 
-  /** The trackers are asked at each request, and every few seconds of a long one. An app password needs no slow hash, and no throttle of its own. */
+  /**
+   * Serves a request with an app password. The trackers check the password at each request, and every few seconds of a
+   * long request. An app password needs no slow hash, and no throttle of its own.
+   */
   async #serveApp(exchange: Exchange, user: string, secret: LinkPass['secret']): Promise<void> {
     const context = this.#context;
     const { client, links, guard } = context;
@@ -185,7 +195,7 @@ export class DavRoutes {
   }
 }
 
-/** '' above the groups. @throws MtError NO_SUCH_GROUP */
+/** Returns the group id in the request's path, or '' above the groups. @throws MtError NO_SUCH_GROUP */
 function groupIdOf(exchange: Exchange): string {
   const [, groupId = ''] = /^\/dav\/([^/]*)/.exec(pathOf(exchange)) ?? [];
   if (groupId === '' || v.is(idSchema, groupId)) return groupId;
@@ -197,7 +207,10 @@ function shareOfGroups(exchange: Exchange, groupIds: readonly string[]): WebDavS
   return { tree: treeOfDirectories(isTop ? ['dav'] : groupIds), base: isTop ? '' : '/dav' };
 }
 
-/** An app password may end in the middle of a request. The next request gets 401. */
+/**
+ * Converts an error for a WebDAV client. An app password that becomes invalid during a request gives 403; the next
+ * request gets 401.
+ */
 function explain(error: MtError): MtError {
   return error.code === 'BAD_CREDENTIALS' ? new MtError('FORBIDDEN', error.message) : forMember(error);
 }

@@ -1,6 +1,7 @@
-// The files that a WebDAV client writes and the group never gets under that name. They are staged in the spool (spool/staging.ts), and only
-// the app password that wrote them sees them. Each is found by its directory's entry id and its name, so it follows a rename.
-// Below a staged directory, that name is a path. The directory exists while any key begins with its own, and MKCOL stages an empty marker.
+// Temporary files of WebDAV clients, which are never published under that name. They are staged in the spool
+// (spool/staging.ts), and only the app password that wrote them sees them. A file's key is its directory's entry id and
+// its name, so the file follows a rename. Below a staged directory, that name is a path. A staged directory exists
+// while any key begins with its key, and MKCOL stages an empty placeholder.
 import { createReadStream } from 'node:fs';
 import type { ByteRange, ByteSink, FileNode } from '../../../codec/content/file-tree.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -13,32 +14,34 @@ import type { App, Publication } from './app.ts';
 import { nothingThere } from './refusals.ts';
 import { type StagedKind, stagedKindOf, stagedRootOf } from './staged-names.ts';
 
-/** A staged name. */
+/** The name under which a file is staged. */
 export interface Slot {
   readonly path: string;
   readonly directory: number;
   readonly kind: StagedKind;
 }
 
-/** What is staged below a directory, by relative path. A marker's path ends in an empty name. */
+/**
+ * The files staged below a directory, by relative path. The path of a directory's placeholder ends in an empty name.
+ */
 export type Below = ReadonlyMap<string, Staged>;
 
 export interface Content {
-  /** null: not known before the end. */
+  /** null if the size is unknown until the body ends. */
   readonly sizeBytes: number | null;
   readonly mtimeMs: number;
   readonly body: () => AsyncIterable<Buffer>;
-  /** It came from the group, and not from the client. */
+  /** The content was copied from the group, not sent by the client. */
   readonly isCopy?: boolean;
 }
 
 interface Details {
   readonly mtimeMs: number;
-  /** It is then disposable under every name, and ends with a purge. */
+  /** The content was copied from the group. Such a file is disposable under every name, and a purge deletes it. */
   readonly isCopy?: boolean;
-  /** It is the copy of a group's file that the client has moved to this name: that file's entry id, and its manifest hash in hex. */
+  /** Set if the client moved a group's file to this name: the original's entry id, and its manifest hash in hex. */
   readonly vacated?: { readonly entry: number; readonly hash: string };
-  /** Where it was last sent to. `expect` is a word, or a hash in hex. */
+  /** The target of the last attempt to publish the file. `expect` is 'nothing', 'anything' or a hash in hex. */
   readonly sentTo?: Omit<Publication, 'expect'> & { readonly expect: string };
 }
 
@@ -55,7 +58,7 @@ export class StagedFiles {
     return stagedKindOf(this.#app, path);
   }
 
-  /** @param directory as in `Place`. */
+  /** Returns the staging key of a path. @param directory the `directory` of the resolved resource. */
   keyOf(directory: number, path: string): string {
     const root = stagedRootOf(this.#app, path) ?? path;
     return `${directory}/${lastName(root)}${path.slice(root.length)}`;
@@ -65,7 +68,7 @@ export class StagedFiles {
     return this.#staging.of(this.#app.owner).filter(({ key }) => key !== null);
   }
 
-  /** @param key a directory's entry id, or the key of a staged one. */
+  /** Returns the files staged below a directory. @param key the directory's entry id, or its staging key. */
   below(key: number | string): Below {
     const prefix = `${key}/`;
     const found = this.all().filter((one) => one.key!.startsWith(prefix));
@@ -77,19 +80,26 @@ export class StagedFiles {
     return staged?.state === 'published' ? undefined : staged;
   }
 
-  /** Whether the client has moved this version of an entry to a temporary name, and so takes its name for free. */
+  /**
+   * Reports whether the client has moved this version of an entry to a temporary name, and so believes that the entry's
+   * name is free.
+   */
   hasVacated(entry: number, hash: string): boolean {
     return this.all()
       .map(detailsOf)
       .some(({ vacated }) => vacated?.entry === entry && vacated.hash === hash);
   }
 
-  /** Resolves once the file is durable under its name. @throws MtError DISK_FULL; as the body. */
+  /**
+   * Stages a file, and resolves once it is durable under its name.
+   * @throws MtError DISK_FULL; whatever the body throws.
+   */
   async put(slot: Slot, { mtimeMs, isCopy, ...content }: Content, vacated?: Details['vacated']): Promise<Staged> {
     const { owner, view, signal } = this.#app;
     this.#makeRoom();
     const details = JSON.stringify({ mtimeMs, isCopy, vacated });
-    // Until it has its name it is not acknowledged, so a crash must not turn it into a stranded upload.
+    // The file is not acknowledged until it has its name, so it starts as disposable: a crash must not leave a stranded
+    // upload.
     const file = {
       kind: 'disposable',
       key: null,
@@ -110,7 +120,7 @@ export class StagedFiles {
     await this.put({ path: `${path}/`, directory, kind: 'disposable' }, emptyContent());
   }
 
-  /** Replaces what has that name. @throws MtError NO_SUCH_FILE */
+  /** Renames a staged file, replacing any staged file of that name. @throws MtError NO_SUCH_FILE */
   async rename(staged: Staged, { path, directory, ...slot }: Slot): Promise<void> {
     const { id } = staged;
     const kind = isCopy(staged) ? 'disposable' : slot.kind;
@@ -134,8 +144,11 @@ export class StagedFiles {
   }
 
   /**
-   * Publishes it once, and forgets it. After an unknown outcome the trackers get the first request again, whatever the new target is.
-   * @param admit checks the target, and is not called then. @returns where it went. @throws MtError as `Spool.publishStaged`; a refused file stays.
+   * Publishes a staged file exactly once, and discards it. After an unknown outcome the first request is resent,
+   * whatever the new target is.
+   * @param admit checks the target. It is not called for a resent request.
+   * @returns where the file was published.
+   * @throws MtError as `Spool.publishStaged`; a refused file stays staged.
    */
   publish({ id }: Staged, target: Omit<Slot, 'kind'>, admit: () => Promise<Expected>): Promise<Publication> {
     const { context, signal } = this.#app;
@@ -157,7 +170,7 @@ export class StagedFiles {
     });
   }
 
-  /** @throws MtError NO_SUCH_FILE */
+  /** Streams a range of a staged file to `sink`. @throws MtError NO_SUCH_FILE */
   async read(node: FileNode, { first, length }: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
     if (length === 0) return;
     const file = this.#staging.fileOf({ id: node.hash });
@@ -176,7 +189,10 @@ export class StagedFiles {
     this.#staging.update(id, { details: JSON.stringify({ ...detailsOf(staged), ...changes }) });
   }
 
-  /** Finder writes a `._` file beside every file that it copies. */
+  /**
+   * At the limit of staged files, discards the oldest disposable file. Finder writes a `._` file beside every file that
+   * it copies.
+   */
   #makeRoom(): void {
     const { owner } = this.#app;
     if (this.#staging.totals(owner).count < DAV_LIMITS.stagedFiles) return;
@@ -190,7 +206,10 @@ export function emptyContent(): Content {
   return { sizeBytes: 0, mtimeMs: Date.now(), body: async function* () {} };
 }
 
-/** For a purge. One that is still being made is found by the second pass. */
+/**
+ * Discards the staged copies of groups' files after a purge. A copy that is still being made is found by the second
+ * pass.
+ */
 export function dropCopies(staging: Staging): void {
   for (const staged of staging.idle('disposable').filter(isCopy)) staging.discard(staged);
 }
@@ -199,7 +218,7 @@ export function isCopy(staged: Staged): boolean {
   return detailsOf(staged).isCopy === true;
 }
 
-/** It has no name in the group, and its id stands for its content. */
+/** Returns a tree node for a staged file. Its `file_name` is empty, and its staging id serves as the hash. */
 export function nodeOf(staged: Staged, path: string): FileNode {
   const content = { file_name: '', hash: staged.id, offset: 0, size: staged.offset_bytes };
   return { kind: 'file', path, changed_at: detailsOf(staged).mtimeMs, executable: false, thinned: false, ...content };

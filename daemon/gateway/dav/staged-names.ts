@@ -1,4 +1,4 @@
-// Which of an app's paths are staged instead of published.
+// Decides which of an app's paths are staged instead of published.
 import { lastName } from '../../../codec/group-path.ts';
 import { isLockFile } from '../../folder/core/office-names.ts';
 import { isOsMetadataRule, isTemporaryRule } from '../../folder/rules/ignore.ts';
@@ -10,15 +10,21 @@ const DEFAULT_RULES = ignoreRulesOf({ team: true, rules: [] });
 const SAFE_SAVE = /\.sb-[0-9a-f]{8}-[^/]{6}$/i;
 /** Android's bins and unfinished files, and its galleries' own files. A thumbnail can outlast its photo. */
 const ANDROID = /(?:^|\/)\.(?:(?:trashed|pending)-|(?:globalTrash|thumbnails|nomedia)(?:\/|$))/;
-/** What programs rename a document to before they write it anew. People also store files under such names. */
+/**
+ * Backup extensions, to which programs rename a document before they rewrite it. People also store files under such
+ * names.
+ */
 const BACKUP = /\.(?:bak|bck|bkp?|backup|old|orig|save|blend1)$/i;
 /** Vim's swap files, Emacs's locks and SQLite's shared memory. */
 const SWAP = /\.sw[px]$|^\.#|-shm$/;
 
-/** `dav` waits for a MOVE, and nothing is lost with a `disposable` one. */
+/** The kind of a staged file: `dav` waits for a MOVE, and `disposable` may be deleted without loss. */
 export type StagedKind = 'dav' | 'disposable';
 
-/** How a file with this path is staged; null if it is published. A group can exempt a temporary name, as CAD users do with `!*.part`. */
+/**
+ * Returns how a file with this path is staged, or null if it is published. A group can exempt a temporary name, as CAD
+ * users do with `!*.part`.
+ */
 export function stagedKindOf(app: App, path: string): StagedKind | null {
   const name = lastName(path);
   const rule = DEFAULT_RULES.ignoredBy(name, false) ?? '';
@@ -29,14 +35,17 @@ export function stagedKindOf(app: App, path: string): StagedKind | null {
   return SWAP.test(name) ? 'disposable' : 'dav';
 }
 
-/** The outermost of the path and its ancestors that is staged with all below it; null if there is none. */
+/** Returns the outermost of the path and its ancestors that is staged with all its descendants, or null. */
 export function stagedRootOf(app: App, path: string): string | null {
   const names = path.split('/');
   const at = names.findIndex((name) => SAFE_SAVE.test(name) || isAndroids(app, name));
   return at < 0 ? null : names.slice(0, at + 1).join('/');
 }
 
-/** Such a file is staged only if the group ignores it, and a document was renamed to it. */
+/**
+ * Reports whether the path has a backup extension. Such a file is staged only if the group ignores it, and a document
+ * was renamed to it.
+ */
 export function isBackupName(path: string): boolean {
   return BACKUP.test(path);
 }

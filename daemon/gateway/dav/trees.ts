@@ -1,4 +1,4 @@
-// What WebDAV clients see where that is not simply a group.
+// The virtual trees that WebDAV clients see: an app password's view, and the list of groups.
 import type { FileTree, TreeNode } from '../../../codec/content/file-tree.ts';
 import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { Staged } from '../spool/staging.ts';
@@ -10,8 +10,9 @@ import { isStagedNode, nodeOf, type StagedFiles } from './staged-files.ts';
 import { isBackupName } from './staged-names.ts';
 
 /**
- * The group as an app password sees it: its directory with its own staged files and aliases. Each directory above that holds only the next one, because
- * GNOME and Windows walk the whole address. It serves one request, which lists one directory.
+ * Returns the group as an app password sees it: the password's directory with its staged files and aliases. Each
+ * ancestor lists only the next directory on the path, because GNOME and Windows walk the whole URL. The tree serves one
+ * request, which lists one directory.
  */
 export function treeOfApp(app: App, files: StagedFiles): FileTree {
   const group = app.tree();
@@ -52,7 +53,7 @@ export function treeOfApp(app: App, files: StagedFiles): FileTree {
   };
 }
 
-/** A top with these empty directories. */
+/** Returns a tree whose root lists these directories. */
 export function treeOfDirectories(names: readonly string[]): FileTree {
   const none = () => Promise.reject(nothingThere());
   return {
@@ -62,7 +63,7 @@ export function treeOfDirectories(names: readonly string[]): FileTree {
   };
 }
 
-/** A directory's staged children, by name. @param below as in `Below`. */
+/** Returns a directory's staged children, by name. @param below the staged descendants, by relative path. */
 function childrenAmong(below: readonly [string, Staged][], groupPath: string): Map<string, TreeNode> {
   const children = new Map<string, TreeNode>();
   for (const [relative, staged] of below) {

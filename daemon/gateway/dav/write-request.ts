@@ -1,5 +1,5 @@
-// One request that writes: what its addresses name, and whether its conditions and the locks let it go on. What is checked here before a
-// body is read, the trackers check again with the change, apart from the tokens.
+// One WebDAV write request: resolves its URLs, and checks its preconditions and locks before the body is read. The
+// trackers repeat these checks with the change, except those of lock tokens.
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import { isBelow, parentOf } from '../../../codec/group-path.ts';
@@ -23,7 +23,7 @@ export class WriteRequest {
   readonly locks: LockTable;
   readonly #lists: readonly IfList[];
 
-  /** @throws MtError INVALID_ARGUMENT */
+  /** @throws MtError INVALID_ARGUMENT for a malformed If header. */
   constructor(exchange: Exchange, app: App, files: StagedFiles, locks: LockTable) {
     this.exchange = exchange;
     this.app = app;
@@ -37,12 +37,15 @@ export class WriteRequest {
     return this.exchange.request.headers[name]?.toString();
   }
 
-  /** As `placeToRead`. What is below a symlink, or in a directory that was shared as one item, is listed and has no entry to change. */
+  /**
+   * Resolves a URL for writing. Refuses paths below a symlink or inside a bundle, which are listed but have no entry to
+   * change.
+   */
   async place(address?: string): Promise<Place> {
     const place = await this.placeToRead(address);
     if (place.directory !== null || place.path === '') return place;
     const parent = await this.app.tree().find(parentOf(place.path), this.app.signal).catch(nullOn('NO_SUCH_FILE'));
-    // It may have been made just now.
+    // The parent may have been created just now.
     const now = parent?.kind === 'directory' ? await this.placeAt(place.path) : null;
     if (now?.directory !== null) return now ?? place;
     throw new MtError(
@@ -51,12 +54,15 @@ export class WriteRequest {
     );
   }
 
-  /** What an address names. Default: the request's. @throws MtError FORBIDDEN unless that is in the password's directory. */
+  /**
+   * Resolves a URL, by default the request's.
+   * @throws MtError FORBIDDEN unless the URL is in the password's directory.
+   */
   placeToRead(address = this.exchange.request.url!): Promise<Place> {
     const groupPath = this.#groupPathOf(address);
     const path = groupPath === null ? null : this.app.pathOf(groupPath);
     if (path !== null) return this.placeAt(path);
-    // rclone makes every directory of its address.
+    // rclone sends MKCOL for every directory in its URL.
     if (
       this.exchange.request.method === 'MKCOL' &&
       groupPath !== null &&
@@ -70,7 +76,7 @@ export class WriteRequest {
     return findPlace(this.app, this.files, path);
   }
 
-  /** @throws DavRefusal, MtError FORBIDDEN */
+  /** Resolves the Destination header. @throws DavRefusal, MtError FORBIDDEN */
   destination(): Promise<Place> {
     const { exchange, app } = this;
     // Node reads a header as Latin-1, and some clients do not percent-encode this one.
@@ -82,12 +88,15 @@ export class WriteRequest {
     return this.place(address);
   }
 
-  /** The entry whose lock in the group counts for this request. A password that only adds takes no such lock, and needs none. */
+  /**
+   * Returns the entry whose group lock applies to this request. An add-only password takes no such lock, and needs
+   * none.
+   */
   lockableAt({ entry }: Place): Place['entry'] {
     return this.app.view.add ? null : entry;
   }
 
-  /** The key of its WebDAV lock. */
+  /** Returns the key of the resource's WebDAV lock. */
   resourceOf(place: Place): string {
     const { directory, path } = place;
     const entry = this.lockableAt(place);
@@ -100,19 +109,25 @@ export class WriteRequest {
     return exists(place) ? this.locks.find(this.resourceOf(place), this.lockableAt(place)?.lock ?? null) : undefined;
   }
 
-  /** Whether the request shows the token. A client that has moved the file away believes that the lock has ended. */
+  /**
+   * Reports whether the request carries the lock's token. A client that has moved the file away believes that the lock
+   * is released, and needs no token.
+   */
   hasToken({ owner, token, is_vacated }: DavLock): boolean {
     return owner === this.app.owner && (is_vacated === 1 || mentions(this.#lists, 'token', token));
   }
 
-  /** @throws MtError LOCKED */
+  /** Refuses a resource that another user has locked, or whose lock token the request lacks. @throws MtError LOCKED */
   requireUnlocked(place: Place): void {
     const lock = this.lockOf(place);
     const user = this.lockableAt(place)?.lock?.user_id ?? this.app.view.user_id;
     if (user !== this.app.view.user_id || (lock && !this.hasToken(lock))) throw lockedBy(user, place);
   }
 
-  /** A list without an address may also be meant for the destination. @throws MtError VERSION_CONFLICT */
+  /**
+   * Checks the HTTP preconditions and the If header. An untagged list may also apply to the destination.
+   * @throws MtError VERSION_CONFLICT
+   */
   async requireConditions(place: Place, destination?: Place): Promise<void> {
     const { 'if-modified-since': _, ...headers } = this.exchange.request.headers;
     const modifiedMs = place.staged ? nodeOf(place.staged, '').changed_at : (place.entry?.changed_at ?? 0);
@@ -127,7 +142,10 @@ export class WriteRequest {
     if (this.#lists.length > 0) throw unmet();
   }
 
-  /** What the trackers must still find at the request's own place, or else at its destination, for its conditions to hold. */
+  /**
+   * Returns the state that the trackers must still find at the request's resource or destination for its preconditions
+   * to hold.
+   */
   expectedAt({ entry }: Place, role: 'own' | 'destination'): Expected {
     const names = role === 'own' ? ['if-match', 'if-none-match', 'if-unmodified-since'] : [];
     const isConditional = mentions(this.#lists, 'etag') || names.some((name) => this.header(name) !== undefined);
@@ -145,7 +163,7 @@ export class WriteRequest {
     return path === null ? undefined : await this.placeAt(path);
   }
 
-  /** Dots are not resolved: they name nothing. */
+  /** Converts a URL to a path in the group, or null. Dot segments are not resolved: they name nothing. */
   #groupPathOf(address: string): string | null {
     const { base } = this.app;
     const url = address.replace(/^https?:\/\/[^/?]*/i, '');
@@ -157,7 +175,7 @@ export function lockedBy(user: string, { path }: Place): MtError {
   return new MtError('LOCKED', `"${path}" is locked by ${user}`, 'Try again when it is closed there.');
 }
 
-/** As GET gives it for a whole file. */
+/** Returns the entity tag that GET sends for a whole file with this hash. */
 export function etagOfHash(hash: string): string {
   return `"${versionTagOf({ hash, offset: 0 })}"`;
 }

@@ -1,5 +1,5 @@
-// The control methods about members, invitations, computers and app passwords that the page may ask of a gateway: this list, and no other. They are the
-// daemon's own handlers under the browser's session, so the trackers decide who may use each.
+// The allow-list of control methods about members, invitations, computers and app passwords that the page may call at a
+// gateway. They are the daemon's own handlers under the browser's session, so the trackers authorise each call.
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { operatorApi } from '../../../codec/control/operator-api.ts';
@@ -16,7 +16,7 @@ import { commandHandlers } from '../../control/base/commands.ts';
 import type { Browser } from '../access/browser.ts';
 import { TIMES } from './limits.ts';
 
-/** The page shows ten, and one computer may have a million files. */
+/** The maximum number of last copies in a response. The page shows ten, and one computer may have a million files. */
 const COPIES_LISTED_MAX = 100;
 
 const METHODS = [
@@ -33,7 +33,7 @@ const METHODS = [
 
 type AccountHandlers = Pick<Handlers<ControlApi>, (typeof METHODS)[number]>;
 
-/** @param url the gateway's own. */
+/** Returns the allowed handlers for a browser's session. @param url the gateway's URL. */
 export function accountHandlers({ client, userId }: Browser, url: string): AccountHandlers {
   const parts = { client, session: { userId }, namedMax: COPIES_LISTED_MAX };
   const { create_app_password } = appPasswordHandlers(parts);
@@ -50,7 +50,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
       try {
         return await create_app_password(...call);
       } catch (error) {
-        // The page would be told that too few trackers answer.
+        // Otherwise the page would report that the server is not available.
         throw isMtError(error, 'PROTOCOL_VERSION') ? new MtError('FORBIDDEN', error.message, error.suggestion) : error;
       }
     },

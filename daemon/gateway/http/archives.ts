@@ -1,16 +1,20 @@
-// Whether a directory's ZIP archive may be sent: it must be whole, or be the very rest that a refusal has offered.
+// Decides whether a directory's ZIP archive may be sent: it must be complete, or be exactly the partial archive that an
+// earlier error offered.
 import type { Archive, Missing } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { PublicError } from './errors.ts';
 
-/** The query parameter that asks for an archive without its missing files. Its value names those bytes, so it can be resumed. */
+/**
+ * The query parameter that requests an archive without its missing files. Its value identifies those bytes, so that the
+ * download can resume.
+ */
 const REST_PARAMETER = 'rest';
 
 export const FORGOTTEN = 'This link is old, and may lack files that were changed or deleted after it was made';
 
 export class IncompleteArchive extends PublicError {
   readonly missing: Missing;
-  /** The address of the archive without them. */
+  /** The URL of the archive without the missing files. */
   readonly restUrl: string;
 
   constructor(missing: Missing, restUrl: string) {
@@ -23,7 +27,7 @@ export class IncompleteArchive extends PublicError {
     this.restUrl = restUrl;
   }
 
-  /** For a client that shows text. @param origin the gateway's. */
+  /** Formats the missing files and the partial archive's URL as plain text. @param origin the gateway's origin. */
   detailsAt(origin: string): string {
     const { count, paths } = this.missing;
     const lines = [...paths.map(maskBidi), ...(count > paths.length ? [`and ${count - paths.length} more`] : [])];
@@ -31,7 +35,11 @@ export class IncompleteArchive extends PublicError {
   }
 }
 
-/** @param url the path and query that ask for the archive. @throws IncompleteArchive; `versionReplaced` if the rest is another by now. */
+/**
+ * Checks that the archive is the one that `url` requests.
+ * @param url the request's path and query.
+ * @throws IncompleteArchive; `versionReplaced` if the partial archive has changed since it was offered.
+ */
 export function requireAsAsked(archive: Archive, url: string): void {
   const asked = parametersOf(url).get(REST_PARAMETER);
   if (asked === wordOf(archive) || (asked === null && !archive.missing)) return;

@@ -1,6 +1,6 @@
 // Names a browser for `mt computers`. The name is made of these fixed words only, so a User-Agent header cannot put text of its own there.
 
-/** The first match counts, since browsers also name their ancestors. */
+/** Browser names by User-Agent pattern. The first match counts, since browsers also name their ancestors. */
 const BROWSERS = {
   Edg: 'Edge',
   'OPR/': 'Opera',

@@ -1,4 +1,4 @@
-// What the routes work with.
+// The dependencies of the routes.
 import type { Logger } from 'pino';
 import type { PackageDirectory } from '../../../codec/system/packages/package-directory.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -13,7 +13,7 @@ import type { ThumbnailRoutes } from './thumbnails.ts';
 
 export interface RouteContext {
   readonly url: string;
-  /** Under the gateway's own key, without a session. */
+  /** The tracker client that uses the gateway's own key, without a session. */
   readonly client: TrackerClient;
   readonly browsers: Browsers;
   readonly links: Links;

@@ -1,5 +1,5 @@
-// Tells the trackers who has downloaded what, for the audit trail. It sends at most one command in a while, however many visitors come.
-// No download waits for a report, and what is unreported when the gateway crashes is lost.
+// Reports downloads to the trackers, for the audit trail. It sends at most one command per interval, however many
+// visitors come. No download waits for a report, so a crash loses the unreported downloads.
 import type { Logger } from 'pino';
 import * as v from 'valibot';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
@@ -14,7 +14,10 @@ const CLOSE_MS_MAX = 1_000;
 /** Beyond this many, downloads are counted without their paths. Beyond twice as many, those of further credentials are lost. */
 const PENDING_MAX = 8_192;
 const REPORT_CHARACTERS_MAX = 16 * 1024;
-/** A viewer reads a file's start several times: to probe it, to show it, and to check it for damage. */
+/**
+ * Reads within this window count as one view. A viewer reads a file's start several times: to probe it, to show it, and
+ * to check it for damage.
+ */
 const VIEW_MS = 60_000;
 /** Beyond this many, the oldest view is forgotten, and may count again. */
 const VIEWS_MAX = 1_024;
@@ -46,7 +49,7 @@ export class DownloadReports {
     else if (this.#pending.size < 2 * PENDING_MAX) this.#pending.set(keyOf(kept), { ...kept });
   }
 
-  /** Every read of a preview is reported, but those of one view count once. */
+  /** Queues the read of a preview. Every read is reported, but those of one view count once. */
   addPreview(download: ReportedDownload, nowMs = performance.now()): void {
     for (const [key, atMs] of this.#viewedAtMs) {
       if (nowMs - atMs < VIEW_MS && this.#viewedAtMs.size < VIEWS_MAX) break;
@@ -87,7 +90,8 @@ export class DownloadReports {
       const { code, message } = toMtError(error);
       if (code !== this.#loggedCode) this.#log.warn({ code, why: message }, 'downloads are not in the audit trail yet');
       this.#loggedCode = code;
-      // After an unknown outcome they may be counted twice, which is better than not at all. A malformed report would block the others.
+      // Requeue the downloads. After an unknown outcome they may be counted twice, which is better than not at all. A
+      // malformed report is dropped, since it would block the others.
       if (!isMtError(error, 'PROTOCOL', 'INVALID_ARGUMENT', 'INVALID_NAME')) for (const one of downloads) this.add(one);
     }
   }

@@ -18,7 +18,7 @@ import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { SmallFiles } from './small-files.ts';
 
-/** Whose share of the downloads it takes. */
+/** The party whose concurrency limit a download counts against. */
 export interface Downloader<Kind = 'link' | 'member' | 'stranger'> {
   readonly kind: Kind;
   /** The link, the user, or the address. */
@@ -36,17 +36,17 @@ export interface Download {
   readonly by: Audited;
   readonly from: TreeChoice;
   readonly node: TreeNode;
-  /** Without `.zip`. */
+  /** The download's file name, without `.zip`. */
   readonly name: string;
-  /** The tree lacks files that it cannot name. */
+  /** The tree lacks files whose names are unknown. */
   readonly isPartial?: boolean;
-  /** Throws unless a whole archive is the one that its address names. */
+  /** Throws unless a complete archive is the version that its URL names. */
   readonly requireUnchanged?: (archive: Archive) => Promise<void>;
   /** Called with the position that the response has reached. */
   readonly onProgress?: (sentBytes: number, sizeBytes: number) => void;
 }
 
-/** Where a tree's paths begin. */
+/** The group and directory to which a tree's paths are relative. */
 export type Place = Pick<TreeChoice, 'groupId' | 'root'>;
 type Reported = Pick<Download, 'by' | 'node'> & { readonly from: Place; readonly isPreview?: boolean };
 
@@ -84,7 +84,7 @@ export class Downloads {
     return new GroupTree({ ...choice, reader: this.#reader, bundles: this.#bundles, timeoutMs: TIMES.trackersMs });
   }
 
-  /** For WebDAV, which sends files itself. */
+  /** Wraps a tree so that its reads are counted and audited. For WebDAV, which sends files itself. */
   counted(exchange: Exchange, by: Audited, from: Place | null, tree: FileTree): FileTree {
     return {
       find: (path, signal) => tree.find(path, signal),
@@ -107,7 +107,7 @@ export class Downloads {
     await sending.finally(() => this.#running.delete(exchange));
   }
 
-  /** As an attachment. */
+  /** Sends a file, or a directory as a ZIP archive, as an attachment. */
   send(exchange: Exchange, download: Download): Promise<void> {
     const { by, from, node, name } = download;
     return this.inSlot(exchange, by, async () => {
@@ -121,7 +121,7 @@ export class Downloads {
     });
   }
 
-  /** An installer of /get/. */
+  /** Sends an installer of /get/. */
   sendPackage(exchange: Exchange, name: string, file: Servable): Promise<void> {
     return this.inSlot(exchange, { kind: 'stranger', id: exchange.visitor }, async () => {
       describe(exchange, 'application/octet-stream', attachment(name));
@@ -129,7 +129,10 @@ export class Downloads {
     });
   }
 
-  /** @param name decides the type. The file of a link to one file has no path. */
+  /**
+   * Sends a file inline, in a sandbox.
+   * @param name decides the media type, since the node of a single-file link has no path.
+   */
   sendPreview(exchange: Exchange, by: Audited, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
     return this.inSlot(exchange, by, async () => {
       describe(exchange, mediaTypeOf(name), 'inline');
@@ -147,7 +150,10 @@ export class Downloads {
     else this.#reports.add(download);
   }
 
-  /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */
+  /**
+   * Sends a directory as a ZIP archive, and rechecks access periodically. The reader checks access to each file, but
+   * not between files or for the central directory.
+   */
   async #sendArchive(exchange: Exchange, download: Download): Promise<void> {
     const { from, node, name, isPartial, requireUnchanged, onProgress } = download;
     const { access, groupId } = from;
@@ -188,7 +194,10 @@ export class Downloads {
     return { ...file, read };
   }
 
-  /** Reports a download with its first bytes. Any range counts, since the rest of a file tells as much as its start. */
+  /**
+   * Wraps a sink so that the first bytes report the download. Any range counts, since the rest of a file reveals as
+   * much as its start.
+   */
   #reporting(exchange: Exchange, what: Reported, first: number, sink: ByteSink): ByteSink {
     let isReported = false;
     return (bytes) => {
@@ -205,7 +214,7 @@ export class Downloads {
     };
   }
 
-  /** Clients that never read must not keep the others out. */
+  /** Disconnects the longest stalled matching download, so that clients that never read cannot keep others out. */
   async #evictStalled(matches: (by: Downloader) => boolean): Promise<void> {
     const candidates = [...this.#running].filter(([, { by }]) => matches(by));
     const [stalled] = candidates.sort(([a], [b]) => b.stalledMs() - a.stalledMs());
@@ -221,7 +230,7 @@ function describe({ response }: Exchange, type: string, disposition: string): vo
   response.setHeader('content-security-policy', PREVIEW_SANDBOX);
 }
 
-/** RFC 6266. Some clients, curl among them, read only the ASCII name. */
+/** Returns a Content-Disposition value (RFC 6266). Some clients, curl among them, read only the ASCII name. */
 function attachment(name: string): string {
   const shown = maskBidi(name).toWellFormed();
   const ascii = shown.replaceAll(/[^\x20-\x7e]|["\\%;]/gu, '_');

@@ -34,10 +34,13 @@ const NO_TRACKERS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   ...(['NO_QUORUM', 'TRACKER_UNREACHABLE', 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION', 'TIMEOUT', 'CLOSED'] as const),
 ]);
 
-/** An error that this directory wrote for visitors. */
+/** An error whose message is safe to show to visitors. */
 export class PublicError extends MtError {}
 
-/** Logs what is the gateway's own failure, and nothing of the request: its address may be a link's secret. */
+/**
+ * Logs an error if it is the gateway's own failure. Nothing of the request is logged, since its URL may contain a
+ * link's secret.
+ */
 export function logFailure(log: Logger, thrown: unknown): void {
   const error = toMtError(thrown);
   if (['INTERNAL', 'PERMISSION', 'DISK_FAILED', 'PROTOCOL'].includes(error.code)) {
@@ -67,7 +70,10 @@ export function forMember(thrown: unknown): MtError {
   return isOfHost ? new MtError('INTERNAL', 'The server has failed', 'Its log has the reason.') : error;
 }
 
-/** For a method that older trackers lack. Without it, `forMember` would say that the server is not available. */
+/**
+ * Returns a `catch` handler for a method that older trackers lack. Otherwise the member would read that the server is
+ * not available.
+ */
 export function explainOldTrackers(what: string): (error: unknown) => never {
   return (error) => {
     if (!isMtError(error, 'PROTOCOL_VERSION')) throw error;
@@ -99,7 +105,7 @@ export function forVisitor(thrown: unknown): MtError {
       return new MtError(code, withCause('The file may not have arrived', 'other'), 'Send it again later.');
     case 'OVERLOADED':
       return new MtError(code, 'There are too many requests', 'Try again in a moment.');
-    // None of these is written with a name of the group in it.
+    // None of these messages contains a name from the group.
     case 'TOO_MANY_ATTEMPTS':
     case 'TOO_LARGE':
     case 'DISK_FULL':
@@ -111,13 +117,16 @@ export function forVisitor(thrown: unknown): MtError {
   }
 }
 
-/** In a page's words, since the reader has no commands. */
+/** Formats an error in the page's wording, since its reader has no command line. */
 export function sentenceOf(error: MtError): string {
   const { message, advice } = plainWords(error.toWire());
   return advice ? `${message}. ${advice}` : `${message}.`;
 }
 
-/** Once the response has begun, the connection is cut, so that the client cannot take a part for the whole. */
+/**
+ * Sends an error response. If the response has begun, cuts the connection instead, so that the client cannot take a
+ * part for the whole.
+ */
 export function refuse(
   { request, response }: Exchange,
   error: MtError,
@@ -126,10 +135,10 @@ export function refuse(
   if (response.headersSent) return response.writableEnded ? undefined : cutConnection(response);
   const status = statusOf(error);
   if (status === 429 || status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
-  // RFC 9110 §15.5.2. A browser asks for no password for a scheme that it does not know.
+  // RFC 9110 §15.5.2 requires this header. A browser shows no password prompt for a scheme that it does not know.
   if (status === 401 && !response.hasHeader('www-authenticate')) response.setHeader('www-authenticate', 'Cookie');
   if (request.headers['tus-resumable'] !== undefined) {
-    // The answer to a HEAD has no body.
+    // The error goes into a header, because the response to a HEAD has no body.
     response.setHeader('upload-error', `${error.code} ${encodeURIComponent(sentenceOf(error).toWellFormed())}`);
     // Without the advice, for a client that tries again by itself.
     response.setHeader('upload-error-message', encodeURIComponent(plainWords(error.toWire()).message.toWellFormed()));

@@ -11,15 +11,15 @@ import { BODY_BYTES_MAX, TIMES } from './limits.ts';
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** The address by which it is throttled. */
+  /** The client's address, by which it is throttled. */
   readonly visitor: string;
-  /** The proxy says that it received the request without TLS. */
+  /** The proxy reports that it received the request without TLS. */
   readonly isForwardedInClear: boolean;
   /** Aborted when the response is over, or the client has gone. */
   readonly signal: AbortSignal;
-  /** For how long the client has taken none of the bytes that wait for it. */
+  /** Returns for how long the client has read none of the pending bytes. */
   stalledMs(): number;
-  /** It has shown a valid session or link, so its connection no longer makes room for strangers. */
+  /** Records that the client has a valid session or link, so that new connections no longer displace its connection. */
   welcome(): void;
   /** Sends `100 Continue` if the client waits for that. */
   askForBody(): void;
@@ -28,7 +28,12 @@ export interface Exchange {
 /** A whole number in a query. */
 export const numberSchema = v.pipe(v.string(), v.regex(/^\d{1,15}$/), v.transform(Number), countSchema);
 
-/** Answers OPTIONS itself. @param methods those of the address. @throws MtError USAGE with the message, for any other method. */
+/**
+ * Checks the request's method, and responds to OPTIONS itself.
+ * @param methods the methods that the route supports.
+ * @returns whether the caller must still respond.
+ * @throws MtError USAGE with the message, for any other method.
+ */
 export function isToBeServed({ request, response }: Exchange, methods: readonly string[], message: string): boolean {
   if (methods.includes(request.method!)) return true;
   response.setHeader('allow', [...methods, 'OPTIONS'].join(', '));
@@ -55,7 +60,7 @@ export function setCookie({ response }: Exchange, pair: string, path: string, li
   response.appendHeader('set-cookie', `${pair}; Path=${path}${life}; HttpOnly; Secure; SameSite=Strict`);
 }
 
-/** RFC 7617. Windows and older clients send Latin-1. */
+/** Parses Basic credentials (RFC 7617). Windows and older clients send Latin-1. */
 export function basicCredentialsOf({ request }: Exchange): { user: string; password: string } | null {
   const encoded = /^basic +([\w+/]+=*)$/i.exec(request.headers.authorization ?? '')?.[1];
   const bytes = Buffer.from(encoded ?? '', 'base64');
@@ -64,12 +69,12 @@ export function basicCredentialsOf({ request }: Exchange): { user: string; passw
   return colon < 0 ? null : { user: text.slice(0, colon), password: text.slice(colon + 1) };
 }
 
-/** Whether the request asks for bytes that continue earlier ones. */
+/** Reports whether the request has a range that does not start at 0. */
 export function isResuming({ request }: Exchange): boolean {
   return /^bytes=(?!0-)/i.test(request.headers.range ?? '');
 }
 
-/** null: the body's length is not known before its end. */
+/** Returns the body's length, or null if it is not known in advance. */
 export function contentLengthOf(exchange: Exchange): number | null {
   const { headers } = exchange.request;
   return headers['transfer-encoding'] === undefined
@@ -77,7 +82,11 @@ export function contentLengthOf(exchange: Exchange): number | null {
     : expectedLengthOf(exchange);
 }
 
-/** Finder announces the length of a chunked body, which some proxies then drop or cut. @throws MtError INVALID_ARGUMENT */
+/**
+ * Parses X-Expected-Entity-Length, with which Finder announces the length of a chunked body. Some proxies drop or
+ * truncate such a body.
+ * @throws MtError INVALID_ARGUMENT
+ */
 function expectedLengthOf({ request }: Exchange): number | null {
   const text = request.headers['x-expected-entity-length'];
   if (text === undefined) return null;
@@ -85,14 +94,17 @@ function expectedLengthOf({ request }: Exchange): number | null {
   throw new PublicError('INVALID_ARGUMENT', 'X-Expected-Entity-Length must be a number of bytes');
 }
 
-/** A modification time in Unix seconds. @returns Unix ms. @throws MtError INVALID_ARGUMENT */
+/** Parses a modification time in Unix seconds. @returns Unix ms. @throws MtError INVALID_ARGUMENT */
 export function parseMtime(name: string, text: string | string[] | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,11}(\.\d+)?$/.test(String(text))) return Math.round(Number(text) * 1_000);
   throw new PublicError('INVALID_ARGUMENT', `${name} must be a number of seconds since 1970`);
 }
 
-/** RFC 9110 §14.5: a part of a file must not be stored as the whole, nor its compressed form (§8.4). @throws MtError INVALID_ARGUMENT */
+/**
+ * Refuses a partial (RFC 9110 §14.5) or encoded (§8.4) body, which must not be stored as the file.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function requireWholeBody({ request: { headers } }: Exchange): void {
   if ((headers['content-encoding'] ?? 'identity').toLowerCase() !== 'identity') {
     throw new PublicError('INVALID_ARGUMENT', 'An upload cannot be encoded', 'Send it without Content-Encoding.');
@@ -105,7 +117,10 @@ export function requireWholeBody({ request: { headers } }: Exchange): void {
   );
 }
 
-/** @throws MtError CANCELLED if it is cut short, INVALID_ARGUMENT unless it has the announced length. The connection stays open for an answer if the reader stops early. */
+/**
+ * Yields the request's body. If the caller stops early, the connection stays open for a response.
+ * @throws MtError CANCELLED if the body is cut short, INVALID_ARGUMENT unless it has the announced length.
+ */
 export async function* bodyOf(exchange: Exchange): AsyncGenerator<Buffer> {
   const { request, askForBody } = exchange;
   const expectedBytes = expectedLengthOf(exchange);
@@ -127,7 +142,7 @@ export async function* bodyOf(exchange: Exchange): AsyncGenerator<Buffer> {
   if (!request.complete) throw cutShort();
 }
 
-/** @throws MtError TOO_LARGE, CANCELLED */
+/** Reads a body of at most BODY_BYTES_MAX as text. @throws MtError TOO_LARGE, CANCELLED */
 export async function readBody(exchange: Exchange): Promise<string> {
   const chunks: Buffer[] = [];
   const tooLarge = new MtError('TOO_LARGE', `A request has at most ${BODY_BYTES_MAX} bytes`);
@@ -141,7 +156,10 @@ export async function readBody(exchange: Exchange): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-/** @throws MtError INVALID_ARGUMENT, which repeats no value, since it may be a password. */
+/**
+ * Reads and validates a JSON body.
+ * @throws MtError INVALID_ARGUMENT, which repeats no value, since it may be a password.
+ */
 export async function readJson<S extends v.GenericSchema>(exchange: Exchange, schema: S): Promise<v.InferOutput<S>> {
   const text = await readBody(exchange);
   let value: unknown;
@@ -153,7 +171,7 @@ export async function readJson<S extends v.GenericSchema>(exchange: Exchange, sc
   return checked(value, schema);
 }
 
-/** @throws MtError INVALID_NAME, INVALID_ARGUMENT */
+/** Validates a request's input against a schema. @throws MtError INVALID_NAME, INVALID_ARGUMENT */
 export function checked<S extends v.GenericSchema>(value: unknown, schema: S): v.InferOutput<S> {
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (result.success) return result.output;
@@ -164,7 +182,8 @@ export function checked<S extends v.GenericSchema>(value: unknown, schema: S): v
 }
 
 /**
- * Runs `work` while `check` is repeated, and aborts its signal once that is refused. A failure to ask is no refusal.
+ * Runs `work` while repeating `check`, and aborts `work` once the check is refused. A retryable failure is not a
+ * refusal.
  * @throws the refusal at once, even if `work` is waiting for the client.
  */
 export async function whileAllowed<R>(

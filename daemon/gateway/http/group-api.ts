@@ -1,5 +1,5 @@
-// The control methods about a group's ignore rules, locks, links and purges that the page may ask of a gateway: this
-// list, and no other. The trackers answer each under the browser's own session. The purge is in purge-route.ts.
+// The allow-list of control methods about a group's ignore rules, locks, links and purges that the page may call at a
+// gateway. The trackers serve each under the browser's own session. The purge is in purge-route.ts.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathProblem } from '../../../codec/group-path.ts';

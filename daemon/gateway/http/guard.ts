@@ -16,7 +16,7 @@ import {
 } from './limits.ts';
 
 export class Guard {
-  /** By address. */
+  /** Limits concurrent password checks, per address and in total. */
   readonly passwords = new Queue({ running: AT_ONCE.passwords, admitted: AT_ONCE.queuedPasswords });
   readonly #url: string;
   readonly #strangers = new TokenBuckets(STRANGER_REQUESTS, ADDRESSES_MAX);
@@ -28,7 +28,11 @@ export class Guard {
     this.#url = url;
   }
 
-  /** A request waits for the next token, so that a flood from one client slows its neighbours down without failing them. @throws MtError OVERLOADED */
+  /**
+   * Charges an unauthenticated request to its address's rate limit. The request waits for the next token, so that a
+   * flood from one client slows its neighbours down without failing them.
+   * @throws MtError OVERLOADED
+   */
   async chargeStranger({ visitor }: Exchange): Promise<void> {
     const waitMs = this.#strangers.tryTake(visitor, performance.now());
     if (waitMs === 0) return;
@@ -36,17 +40,23 @@ export class Guard {
     if (this.#strangers.tryTake(visitor, performance.now()) > 0) throw tooBusy();
   }
 
-  /** Beyond PAGE_FILE_REQUESTS, a request for a file of the page counts as a stranger's. @throws MtError OVERLOADED */
+  /**
+   * Charges a request for a file of the page. Beyond PAGE_FILE_REQUESTS, it counts as an unauthenticated request.
+   * @throws MtError OVERLOADED
+   */
   async chargePageFile(exchange: Exchange): Promise<void> {
     if (this.#pageFiles.tryTake(exchange.visitor, performance.now()) > 0) await this.chargeStranger(exchange);
   }
 
-  /** @throws MtError OVERLOADED once the address has tried too many. */
+  /** Charges a request for an invalid link. @throws MtError OVERLOADED once the address has tried too many. */
   chargeWrongLink({ visitor }: Exchange): void {
     if (this.#wrongLinks.tryTake(visitor, performance.now()) > 0) throw tooBusy();
   }
 
-  /** Runs `work`, which shows an invitation code to the trackers. @throws MtError TOO_MANY_ATTEMPTS, also for a right code. */
+  /**
+   * Runs `work`, which sends an invitation code to the trackers, under the rate limit for wrong codes.
+   * @throws MtError TOO_MANY_ATTEMPTS, even for a correct code.
+   */
   tryCode<R>({ visitor }: Exchange, work: () => Promise<R>): Promise<R> {
     // The queue keeps right codes that arrive together from taking all tokens.
     return this.passwords.use(visitor, async () => {
@@ -68,7 +78,8 @@ export class Guard {
   }
 
   /**
-   * Browsers send `Origin` with every change. The gateway may also be opened under another name than its address, such as an IP address.
+   * Refuses cross-site requests by their `Origin`, which browsers send with every change. The request's Host is
+   * accepted too, since the gateway may be opened under another name, such as an IP address.
    * @param mayBeAbsent for a request that programs send too, and that carries its own secret.
    * @throws MtError FORBIDDEN
    */

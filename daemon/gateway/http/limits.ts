@@ -1,37 +1,45 @@
-// What strangers, and everybody else, may cost the gateway. "Address" is an IPv4 address or an IPv6 /64, as the proxy reports it if there is one.
+// The gateway's resource limits. "Address" is an IPv4 address or an IPv6 /64, as the proxy reports it if there is one.
 import { MtError } from '../../../codec/errors.ts';
 import type { AdmissionLimits } from '../../../codec/service/admission.ts';
 
-/** About 60 KB each with TLS. Strangers have shown no valid session or link, and the oldest one makes room. */
+/**
+ * Connection limits. Each takes about 60 KB with TLS. Strangers have shown no valid session or link, and the oldest is
+ * displaced at the limit.
+ */
 export const CONNECTIONS: AdmissionLimits = {
   total: 1_536,
   perAddress: 768,
   strangers: 768,
   strangersPerAddress: Infinity,
 };
-/** A class that opens a link at once, behind one router. */
+/**
+ * Unauthenticated connections from one address: enough for a school class that opens a link at once, behind one router.
+ */
 export const STRANGERS_PER_ADDRESS_MAX = 256;
-/** The longest path, percent-encoded, takes 6 KiB, and a browser repeats it as the referrer. */
+/**
+ * The size limit of a request's headers. The longest path, percent-encoded, takes 6 KiB, and a browser repeats it as
+ * the referrer.
+ */
 export const HEADER_BYTES_MAX = 16 * 1024;
-/** Of a request that is no upload. */
+/** The size limit of a request's body, except for uploads. */
 export const BODY_BYTES_MAX = 16 * 1024;
 
 export const TIMES = {
-  /** For the TLS handshake, and again for the headers. */
+  /** Timeout for the TLS handshake, and again for the headers. */
   headersMs: 10_000,
-  /** Between two requests of a connection. */
+  /** Timeout between two requests of a connection. */
   idleMs: 15_000,
-  /** For the end of a body, or its next UPLOAD_BYTES_PER_WINDOW_MIN. */
+  /** Timeout for the end of a body, or its next UPLOAD_BYTES_PER_WINDOW_MIN. */
   bodyWindowMs: 20_000,
-  /** For the rest of a body that was refused. */
+  /** How long the rest of a refused body is drained. */
   lingerMs: 3_000,
-  /** For a client to take more bytes. The kernel's buffers hide two minutes of a client that reads 10 KB/s. */
+  /** Timeout for a client to read more bytes. The kernel's buffers hide two minutes of a client that reads 10 KB/s. */
   sendMs: 5 * 60_000,
-  /** When all downloads are taken, one that has stalled for this long makes room. */
+  /** When all download slots are taken, a download that has stalled for this long is displaced. */
   evictableMs: 10_000,
-  /** For each answer of the trackers, and each wait for a holder. */
+  /** Timeout for each response of the trackers, and each wait for a holder. */
   trackersMs: 8_000,
-  /** A transfer asks the trackers this often whether it may go on, so that a removal ends it within 5 s. */
+  /** The interval at which a transfer rechecks its access, so that a removal stops it within 5 s. */
   recheckMs: 2_000,
 } as const;
 export const UPLOAD_BYTES_PER_WINDOW_MIN = 16 * 1024;
@@ -40,7 +48,7 @@ export const UPLOAD_BYTES_PER_WINDOW_MIN = 16 * 1024;
 export const STRANGER_REQUESTS = { burst: 300, perSecond: 20 } as const;
 /** Requests of one address for the page's own files. A class that opens a link at once fetches about ten each. */
 export const PAGE_FILE_REQUESTS = { burst: 3_000, perSecond: 20 } as const;
-/** Wrong links of one address, before the answer is 429. */
+/** Invalid links that one address may try before it gets 429. */
 export const WRONG_LINKS = { burst: 20, perSecond: 0.2 } as const;
 /** Wrong invitation codes of one address. Beyond that, no code of that address reaches the trackers. */
 export const WRONG_CODES = { burst: 20, perSecond: 0.2 } as const;
@@ -51,21 +59,21 @@ export const DAV_LIMITS = {
   stagedFiles: 1_000,
   /** Files and directories of one COPY, which lists them before it begins. */
   copiedEntries: 10_000,
-  /** Unless it is refreshed. Word asks for this long, and a client that vanishes blocks its document until then. */
+  /** The maximum TTL of a lock. Word requests this long, and a client that vanishes blocks its document until then. */
   lockMs: 3_600_000,
 } as const;
 
-/** Work at the same time. Members and visitors have separate shares, so that a busy link leaves room for members. */
+/** Concurrency limits. Members and visitors have separate limits, so that a busy link leaves capacity for members. */
 export const AT_ONCE = {
   requests: { total: 1_024, each: 384 },
-  /** Each is 60 ms of scrypt at a tracker. */
+  /** Password checks. Each is 60 ms of scrypt at a tracker. */
   passwords: { total: 32, each: 4 },
-  /** With those that wait for their turn. */
+  /** Password checks, including the queued ones. */
   queuedPasswords: { total: 512, each: 96 },
   /** Each takes about 1.5 MiB. `each` is for one link, or one user. */
   linkDownloads: { total: 160, each: 128 },
   memberDownloads: { total: 128, each: 100 },
-  /** Of /get/. `each` is for one address, which a whole office may share. */
+  /** Downloads from /get/. `each` is for one address, which a whole office may share. */
   packageDownloads: { total: 64, each: 32 },
   /** ZIP downloads that resume, which read without sending. */
   resumedArchives: { total: 4, each: 1 },
@@ -80,7 +88,7 @@ export const AT_ONCE = {
   memberThumbnails: { total: 128, each: 32 },
   /** `each` is for one user, so that a wrong password is counted before the next one is checked. */
   purges: { total: 32, each: 1 },
-  /** The page's questions. `each` is for one user. */
+  /** The page's API calls. `each` is for one user. */
   questions: { total: 256, each: 48 },
 } as const;
 
@@ -98,13 +106,13 @@ export class Slots {
     this.#limits = limits;
   }
 
-  /** @returns which limit is reached, if one is. */
+  /** Returns which limit is reached for `key`, or null if a slot is free. */
   reached(key: string): 'each' | 'total' | null {
     if ((this.#taken.get(key) ?? 0) >= this.#limits.each) return 'each';
     return this.#count >= this.#limits.total ? 'total' : null;
   }
 
-  /** @throws MtError OVERLOADED if no slot is free. */
+  /** Runs `work` in a slot. @throws MtError OVERLOADED if no slot is free. */
   async use<R>(key: string, work: () => Promise<R>): Promise<R> {
     if (this.reached(key)) throw tooBusy();
     this.#count++;
@@ -120,7 +128,7 @@ export class Slots {
   }
 }
 
-/** Slots for which work waits. */
+/** A concurrency limit with a bounded queue of waiting work. */
 export class Queue {
   readonly #running: Slots;
   readonly #admitted: Slots;
@@ -131,7 +139,7 @@ export class Queue {
     this.#admitted = new Slots(limits.admitted);
   }
 
-  /** @throws MtError OVERLOADED if the queue is full. */
+  /** Waits for a slot, and runs `work` in it. @throws MtError OVERLOADED if the queue is full. */
   use<R>(key: string, work: () => Promise<R>): Promise<R> {
     return this.#admitted.use(key, async () => {
       while (this.#running.reached(key)) await this.#freed.promise;

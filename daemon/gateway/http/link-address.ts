@@ -1,29 +1,29 @@
-// Reads the three addresses of a link: /s/<secret>/<path> is a page, /d/<secret>/<path> its bytes as they are now, and /f/<secret>/… the
-// bytes of one version (codec/http/version-address.ts).
+// Parses the three URLs of a link: /s/<secret>/<path> is a page, /d/<secret>/<path> the current bytes, and
+// /f/<secret>/… the bytes of one version (codec/http/version-address.ts).
 import { MtError } from '../../../codec/errors.ts';
 import { pathOfUrl } from '../../../codec/http/webdav.ts';
 
 export const LINK_PREFIXES = ['s', 'd', 'f'] as const;
-/** The end of the sentence around an address, which mail programs take for a part of it, and the white space that is copied with it. */
+/** Trailing punctuation that mail programs take for a part of a URL, and the white space that is copied with it. */
 const PUNCTUATION = /(?:[.,;:!?)\]>'"*]|%(?:22|27|29|3E|5D|20|09|0A|0D|C2%A0|E2%80%(?:8[0-9A-F]|AF)|E3%80%80)){1,8}$/i;
 
 export interface LinkAddress {
   readonly prefix: (typeof LINK_PREFIXES)[number];
-  /** The secret, as in the address. */
+  /** The secret, as written in the URL. */
   readonly word: string;
-  /** What follows its slash, still encoded. */
+  /** The path after the secret, still percent-encoded. */
   readonly rest: string;
 }
 
-/** What a request for content names. */
+/** The content that a request names. */
 export interface Wanted {
-  /** Below the link's top. */
+  /** Relative to the link's root. */
   readonly path: string;
-  /** Of /f/: the version's word, and the last name in the address. */
+  /** For /f/: the version's token, and the last name in the URL. */
   readonly version: { readonly word: string; readonly name: string } | null;
 }
 
-/** @param path begins with one of the prefixes. */
+/** Splits a link's URL path. @param path begins with one of the prefixes. */
 export function linkAddressOf(path: string): LinkAddress {
   const [, prefix, word = '', ...below] = path.split('/');
   const rest = below.join('/');
@@ -32,21 +32,22 @@ export function linkAddressOf(path: string): LinkAddress {
 }
 
 /**
- * A name may really end in punctuation, so this is only for an address that leads nowhere. /d/ is left out: it would send another file's
- * bytes, while a page shows the name and /f/ checks the version. @returns null if there is no other address to try.
+ * Returns the address without trailing punctuation, or null if there is no other address to try. A name may really end
+ * in punctuation, so this is only a fallback. /d/ is left out: it would send another file's bytes, while a page shows
+ * the name and /f/ checks the version.
  */
 export function trimmedAddressOf(address: LinkAddress): LinkAddress | null {
   const rest = withoutPunctuation(address.rest);
   return address.prefix === 'd' || rest === address.rest || PUNCTUATION.test(rest) ? null : { ...address, rest };
 }
 
-/** @throws MtError NO_SUCH_FILE */
+/** Decodes the path and version that an address names. @throws MtError NO_SUCH_FILE */
 export function wantedAt({ prefix, rest }: LinkAddress): Wanted {
   if (prefix !== 'f') return { path: pathOfUrl({ url: rest }, ''), version: null };
   const [, word, below] = /^([\w-]+)\/(.+)$/.exec(rest) ?? [];
   if (!word || !below) throw new MtError('NO_SUCH_FILE', 'This is no address of a version');
   const url = word.startsWith('r') ? withoutPunctuation(below).replace(/\.zip$/, '') : below;
-  // The first name is the link's top, which a live link may have changed since.
+  // The first name is the link's root, which a live link may have changed since.
   const names = pathOfUrl({ url }, '').split('/');
   if (names[0] === '') throw new MtError('NO_SUCH_FILE', 'This is no address of a version');
   return { path: names.slice(1).join('/'), version: { word, name: names.at(-1)! } };

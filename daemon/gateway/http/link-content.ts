@@ -1,4 +1,4 @@
-// What a link shows: the pages of its files and directories, and their bytes.
+// Serves a link's content: the pages of its files and directories, and their bytes.
 import { posix } from 'node:path';
 import { contentGone, type TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError } from '../../../codec/errors.ts';
@@ -59,14 +59,15 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
   if (node.kind === 'file') {
     if (version.word !== versionWordOf(node)) throw versionReplaced();
     if (queryOf(exchange).has('thumbnail')) return await thumbnails.send(exchange, download);
-    // In a link to one file, that file's path is empty, and would not say that it is a picture.
+    // Pass the name: in a single-file link the file's path is empty, and would not identify a picture.
     if (queryOf(exchange).has('large')) return await thumbnails.sendLarge(exchange, download, name);
     if (queryOf(exchange).has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
     return await downloads.send(exchange, download);
   }
   const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
   if (Number.isNaN(asked)) throw versionReplaced();
-  // A purge takes files out of past revisions, so only an entity tag can tell the bytes that a client got from an earlier address.
+  // A purge removes files from past revisions, so only an entity tag can identify the bytes that a client got from an
+  // earlier URL.
   if (purged > asked && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
   if (link.revision !== null || asked === revision) return await downloads.send(exchange, download);
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
@@ -84,7 +85,10 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
   await downloads.send(exchange, { ...download, requireUnchanged });
 }
 
-/** One page of a directory, from the name in the query on. A cursor has the group's own path, so only its last name is shown. */
+/**
+ * Lists one page of a directory, from the name in the query on. A cursor has the full path in the group, so only its
+ * last name is exposed.
+ */
 async function listed(downloads: Downloads, exchange: Exchange, from: TreeChoice, path: string) {
   const first = (queryOf(exchange).get('from') ?? '').slice(0, 255).replaceAll('/', '').toWellFormed();
   const cursor = first === '' ? null : { revision: from.revision!, from: first };

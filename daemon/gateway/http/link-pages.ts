@@ -10,16 +10,16 @@ import { FORGOTTEN, type IncompleteArchive } from './archives.ts';
 import type { Exchange } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 
-/** A place in a link's content. */
+/** A location in a link's content. */
 interface Place {
   readonly link: LinkView;
-  /** The secret, as in the address. */
+  /** The secret, as written in the URL. */
   readonly word: string;
-  /** The name of what the link shows. */
+  /** The name of the link's root. */
   readonly top: string;
-  /** Below that; '' for itself. */
+  /** Relative to the link's root, which is ''. */
   readonly path: string;
-  /** The address of its bytes, in the version that the page shows. */
+  /** Returns the URL of a node's bytes, in the version that the page shows. */
   readonly urlOf: (node: TreeNode) => string;
 }
 
@@ -40,7 +40,10 @@ ${count > paths.length && html`<p class="quiet">and ${count - paths.length} more
   );
 }
 
-/** The form goes to the page's own address, so that the visitor arrives at the file that the address names. */
+/**
+ * Renders the password form. It posts to the page's own URL, so that the visitor arrives at the file that the URL
+ * names.
+ */
 export function passwordPage(problem: string | null): Markup {
   return page(
     'Password needed',
@@ -84,7 +87,7 @@ ${next !== null && html`<a href="${hrefOf(place, path)}?from=${encodeURIComponen
   );
 }
 
-/** @param sent what became of the form that was just sent. */
+/** Renders the upload form. @param sent the results of the form that was just submitted. */
 export function uploadPage(
   link: LinkView,
   word: string,
@@ -114,7 +117,7 @@ function rowOf(place: Place, node: TreeNode): Markup {
     : html`<li>${anchorTo(place, node, html`${name}/`)}</li>`;
 }
 
-/** As the members' page has it (cli/page/files/grid.tsx). */
+/** Renders a grid tile, as on the members' page (cli/page/files/grid.tsx). */
 function tileOf(place: Place, node: TreeNode): Markup {
   const icon = node.kind === 'file' && isPicture(node.path) ? 'picture' : node.kind;
   const hasImage = node.kind === 'file' && mayHaveThumbnail(node) && node.availability !== 'gone';
@@ -123,7 +126,7 @@ function tileOf(place: Place, node: TreeNode): Markup {
   return html`<li class="tile">${anchorTo(place, node, face)}</li>`;
 }
 
-/** Without scripts a file's anchor downloads it, and with them it opens the viewer. */
+/** Renders a node's anchor. Without scripts it downloads a file, and with them it opens the viewer. */
 function anchorTo(place: Place, node: TreeNode, content: Markup): Markup {
   return node.kind === 'file'
     ? html`<a data-view="${posix.basename(node.path)}" data-size="${node.size}" href="${place.urlOf(node)}">${content}</a>`
@@ -134,7 +137,7 @@ function about({ user_id, expires_at }: LinkView): Markup {
   return html`<p class="quiet" id="about">Shared by ${user_id}, until ${dayOf(expires_at)}.</p>`;
 }
 
-/** The gateway does not know a visitor's time zone. */
+/** Renders a time in UTC, since the gateway does not know a visitor's time zone. */
 function dayOf(unixMs: number): Markup {
   const minute = new Date(unixMs).toISOString().slice(0, 16);
   return html`<time datetime="${minute}Z">${minute.replace('T', ' ')} UTC</time>`;

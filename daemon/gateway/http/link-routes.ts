@@ -1,4 +1,5 @@
-// The routes of links (link-address.ts). The trackers are asked at every request, so a wrong, expired and revoked link look the same.
+// The routes of links (link-address.ts). The trackers check the link at every request, so a wrong, expired and revoked
+// link look the same.
 import { parseLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
@@ -16,7 +17,10 @@ import { LinkUploads } from './link-uploads.ts';
 import type { Visit } from './link-visit.ts';
 import { isUploadId } from './tus.ts';
 
-/** The proof of a link's password, for that link's paths, until the browser closes. */
+/**
+ * The cookie with the proof of a link's password. It is scoped to that link's paths, and lasts until the browser
+ * closes.
+ */
 const COOKIE = '__Secure-link';
 
 type Secret = LinkPass['secret'];
@@ -93,7 +97,9 @@ export class LinkRoutes {
     );
   }
 
-  /** The page shows nothing of the link until then. */
+  /**
+   * Serves the password form and handles its submission. The page reveals nothing about the link until it is unlocked.
+   */
   async #askForPassword(exchange: Exchange, secret: Secret, { prefix, word, rest }: LinkAddress): Promise<void> {
     const { request, response } = exchange;
     if (prefix !== 's' || !['GET', 'HEAD', 'POST'].includes(request.method!)) {

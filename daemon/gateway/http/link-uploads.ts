@@ -20,12 +20,12 @@ import type { Visit } from './link-visit.ts';
 import { ignoreRulesOf } from './member-api.ts';
 import { serveTus, type TusEndpoint } from './tus.ts';
 
-/** What a form adds to its files: boundaries and headers. */
+/** The allowance for a form's overhead: boundaries and headers. */
 const FORM_BYTES_MAX = 1024 * 1024;
 /** A form is read no further after this many refused names. */
 const REFUSED_NAMES_MAX = 100;
 
-/** One file of a form. `refusal` null: it has arrived. */
+/** The result for one file of a form. `refusal` is null if the file was stored. */
 interface Answer {
   readonly name: string;
   readonly refusal: MtError | null;
@@ -45,7 +45,10 @@ interface Arriving extends Details {
 export class LinkUploads {
   readonly #context: RouteContext;
   readonly #slots = new Slots(AT_ONCE.linkUploads);
-  /** By link: what its running PUTs and forms have announced or sent. With its partial uploads, they may not take more of the spool than the link has room. */
+  /**
+   * The bytes that running PUTs and forms have announced or sent, by link. Together with the link's partial uploads,
+   * they may not exceed its quota.
+   */
   readonly #claimed = new Map<string, number>();
 
   constructor(context: RouteContext) {
@@ -90,7 +93,7 @@ export class LinkUploads {
     await serveTus(exchange, spool, endpoint, address.rest);
   }
 
-  /** @returns an answer for each file that was read, and why any later ones were not. */
+  /** Receives a multipart form. @returns a result for each file that was read, and the error that stopped the rest. */
   async post(visit: Visit): Promise<{ files: Answer[]; error: unknown }> {
     const { exchange, link } = visit;
     const files: Answer[] = [];
@@ -152,7 +155,8 @@ export class LinkUploads {
   }
 
   /**
-   * Makes room within the link's limits for a file, or for further bytes of one. Its longest idle partial uploads go, if that helps.
+   * Checks the link's quota for a file, or for further bytes of a file. Discards the link's longest idle partial
+   * uploads if that frees enough.
    * @throws MtError TOO_LARGE, DISK_FULL
    */
   #makeRoom(visit: Visit, sizeBytes: number, isBegun = false): void {
@@ -189,22 +193,26 @@ function senderOf({ pass }: Visit): Sender {
   return { kind: 'link', owner: hexOf(hashLinkSecret(pass.secret)) };
 }
 
-/** @throws MtError INVALID_NAME */
+/** Validates an uploaded name, and returns its path in the group. @throws MtError INVALID_NAME */
 function pathFor({ link }: Visit, name: string): string {
   const path = link.path === '' ? name : `${link.path}/${name}`;
   if (isPlainName(name) && ignoreRulesOf(link.room!).ignoredBy(path, false) === null) return path;
   throw new PublicError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
 }
 
-/** Not hidden, no path in any spelling, and nothing that disguises its type or that Windows would take for another name. */
+/**
+ * Reports whether a name is safe: not hidden, no path in any spelling, and nothing that disguises its type or that
+ * Windows would take for another name.
+ */
 function isPlainName(name: string): boolean {
   const isDisguised = maskBidi(name) !== name || /^[\s.\p{Cf}]|[\s.]$/u.test(name);
   return isValidFileName(name) && !name.includes(fileNameOfPath('/')) && !isDisguised;
 }
 
 /**
- * Calls `onFile` for one file after the other. Its body throws unless the form goes on properly behind it. The parser would announce small
- * files as fast as they come, so the next chunk is read only when all files but the latest are done.
+ * Parses a multipart form, and calls `onFile` for each file in turn. A file's body throws unless the form continues
+ * properly after it. The parser would emit small files as fast as they come, so the next chunk is read only when all
+ * files but the latest are done.
  */
 async function readForm(
   { exchange }: Visit,
@@ -251,7 +259,7 @@ async function readForm(
     isOver = true;
     current?.destroy(notForm());
     parser.destroy();
-    // A file that is being published gets its answer.
+    // Wait for a file that is being published, so that its result is reported.
     await files.catch(() => {});
   }
 }

@@ -17,7 +17,7 @@ import type { RouteContext } from './context.ts';
 import { cookieOf, type Exchange, readJson, setCookie } from './exchange.ts';
 import { TIMES } from './limits.ts';
 
-/** With this prefix, browsers accept the cookie only from this very host, over TLS. */
+/** The session cookie. With the `__Host-` prefix, browsers accept it only from this exact host, over TLS. */
 const COOKIE = '__Host-session';
 const WAIT = { timeoutMs: TIMES.trackersMs } as const;
 
@@ -47,7 +47,7 @@ export class Logins {
     return {};
   }
 
-  /** The cookie goes in any case, since the next person may sit at this browser. */
+  /** Logs out. The cookie is cleared even if the command fails, since the next person may sit at this browser. */
   async logOut(exchange: Exchange, browser: Browser): Promise<object> {
     setCookie(exchange, `${COOKIE}=`, '/', 0);
     await browser.client.command('logout', {}, WAIT);
@@ -55,7 +55,7 @@ export class Logins {
     return {};
   }
 
-  /** Who invites, and into which group. The code replaces a login. */
+  /** Returns an invitation's sender and group. The code authorises the request, without a login. */
   async openInvitation(exchange: Exchange): Promise<object> {
     const { browsers, client, guard } = this.#context;
     const { code } = await readJson(exchange, pageInvitationSchema);
@@ -73,8 +73,9 @@ export class Logins {
   }
 
   /**
-   * The trackers end all of the user's browser and WebDAV sessions, and with them whatever the gateway remembers of the old password.
-   * This browser then logs in with the new one. If the session had a second proof, the change has made a login code to carry it over.
+   * Changes the password. The trackers revoke all of the user's browser and WebDAV sessions, which invalidates what the
+   * gateway has cached for the old password. This browser then logs in with the new password. If the session had a
+   * second factor, the change has created a login code to carry it over.
    */
   async changePassword(exchange: Exchange, browser: Browser): Promise<object> {
     const { old_password, new_password } = await readJson(exchange, controlApi.change_password.params);
@@ -97,7 +98,8 @@ export class Logins {
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
-        // When the answer is lost, the repeated command finds its session ended. The new password then shows whether it was applied.
+        // If the response is lost, the repeated command finds its session revoked. The new password then shows whether
+        // the change was applied.
         if (!isMtError(error, 'NOT_LOGGED_IN', 'OUTCOME_UNKNOWN') || !(await renew())) throw error;
       }
     });
@@ -119,13 +121,13 @@ export class Logins {
   }
 
   get #commonPasswords(): string {
-    // From dist/daemon/, where this module is bundled.
+    // Relative to dist/daemon/, where this module is bundled.
     const url = new URL(`../web/${COMMON_PASSWORDS_FILE}`, import.meta.url);
     this.#common ??= readOwnFile(`web/${COMMON_PASSWORDS_FILE}`, url).toString();
     return this.#common;
   }
 
-  /** Whether joining would create the account. Only the bearer of an invitation may learn that. */
+  /** Reports whether joining would create the account. Only the bearer of an invitation may learn that. */
   async #isNew(userId: string, code: string): Promise<boolean> {
     const { browsers, client } = this.#context;
     if ((await client.read('open_invitation', browsers.invitationOf(code), WAIT)).is_over) return false;

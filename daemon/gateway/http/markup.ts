@@ -1,7 +1,7 @@
 // HTML templates for the pages that the gateway renders itself.
 import { maskBidi } from '../../../codec/text/bidi.ts';
 
-/** Text that is markup. Every other value in a template is escaped. */
+/** Trusted HTML. Every other value in a template is escaped. */
 export class Markup {
   readonly text: string;
 

@@ -1,4 +1,4 @@
-// The control methods about files and links that the page may ask of a gateway: this list, and no other. Each is answered from the
+// The allow-list of control methods about files and links that the page may call at a gateway. Each is served from the
 // trackers alone, under the browser's own session.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
@@ -23,7 +23,7 @@ import { IgnoreRules } from '../../folder/rules/ignore.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { boundedRewind } from './rewinds.ts';
 
-/** A group's history may have millions of events. */
+/** The maximum number of events in a response. A group's history may have millions. */
 const HISTORY_ROWS_MAX = 10_000;
 
 type MemberMethod =
@@ -120,7 +120,7 @@ export async function findListed(client: TrackerClient, group_id: string, path: 
   return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];
 }
 
-/** The first page of the change feed has them. */
+/** Reads a group's settings from the first page of its change feed. */
 export async function readSettings(
   client: TrackerClient,
   group_id: string,
@@ -129,7 +129,7 @@ export async function readSettings(
   return (await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait)).settings!;
 }
 
-/** Those of a member's folder, which would never fetch an ignored path. */
+/** Returns the ignore rules of a member's folder, which would never fetch an ignored path. */
 export function ignoreRulesOf({ team, rules }: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
   return new IgnoreRules({ mode: 'two-way', isTeam: team, group: rules, local: [], nested: [], isDeep: true });
 }

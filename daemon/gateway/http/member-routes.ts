@@ -1,6 +1,6 @@
-// The routes of the members' page, below /api/. A question is answered as the local page's server does, with one JSON line that has a
-// `result` or an `error`. Every route but the login, an invitation's description, the server's name and the list of installers needs the session's cookie, and
-// everything but a GET needs the gateway's own origin.
+// The routes of the members' page, below /api/. As at the local page's server, the response to an API call is one JSON
+// line with a `result` or an `error`. Every route but the login, an invitation's description, the server's name and the
+// list of installers needs the session's cookie, and everything but a GET needs the gateway's own origin.
 import * as v from 'valibot';
 import { encodeServerCode } from '../../../codec/auth/invitation.ts';
 import { versionTagOf } from '../../../codec/content/file-tree.ts';
@@ -28,14 +28,14 @@ import { isTusPath, MemberUploads } from './member-uploads.ts';
 import type { PackageRoutes } from './package-routes.ts';
 import { PurgeRoute } from './purge-route.ts';
 
-/** The page sees a finished download once or twice. */
+/** How long a finished download stays listed, so that the page's polling sees it once or twice. */
 const FINISHED_MS = 2_500;
 
 const ofEntry = { group_id: idSchema, path: pathTextSchema };
 const downloadSchema = v.object({ ...ofEntry, version: v.optional(numberSchema) });
 const contentSchema = v.object({ ...ofEntry, tag: v.string() });
 
-/** @returns the result of a question, or nothing if it has sent the response itself. */
+/** A route's handler. @returns the result of an API call, or nothing if it has sent the response itself. */
 type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefined>;
 
 export class MemberRoutes {
@@ -110,7 +110,7 @@ export class MemberRoutes {
       }
       if (method === 'GET' || isTus || isMtError(thrown, 'USAGE')) throw thrown;
       logFailure(log, thrown);
-      // A browser reports every other status on its console.
+      // A failed POST gets status 200, because a browser logs every error status on its console.
       const error = forMember(thrown);
       refuse(exchange, error, (status) =>
         answer(exchange, method === 'POST' && !isLoggedOut ? 200 : status, { error: error.toWire() }),
@@ -161,7 +161,10 @@ export class MemberRoutes {
     return { from, tree, node };
   }
 
-  /** A browser does not say why an image, a video or a download failed, so the first byte is read before it is asked for. */
+  /**
+   * Resolves a path and reads its first byte before the browser requests it, since a browser does not report why an
+   * image, a video or a download failed.
+   */
   async #probe(exchange: Exchange, browser: Browser) {
     const wanted = await readJson(exchange, v.object({ ...ofEntry, version: v.optional(countSchema) }));
     return await this.#questions.use(browser.userId, async () => {
@@ -198,7 +201,7 @@ export class MemberRoutes {
     return { url: `/api/content?${new URLSearchParams({ group_id, path, tag: versionTagOf(node) })}` };
   }
 
-  /** A player asks for many ranges, and the tag keeps them all of one version. */
+  /** Sends a preview. A player requests many ranges, and the tag pins them all to one version. */
   async #sendPreview(exchange: Exchange, browser: Browser): Promise<undefined> {
     const { tag, ...wanted } = checked(Object.fromEntries(queryOf(exchange)), contentSchema);
     const { from, node } = await this.#find(exchange, browser, wanted);
@@ -245,7 +248,7 @@ export class MemberRoutes {
       });
       row.state = 'complete';
     } catch (error) {
-      // A browser shows no reason.
+      // List the failure on the page, since a browser shows no reason.
       if (!exchange.signal.aborted)
         browser.downloads.add(Object.assign(row, { state: 'failed', reason: forMember(error).message }));
       throw error;

@@ -1,4 +1,5 @@
-// Files from the members' page, with tus or PUT. What is checked here before a body is read, the trackers check again when the file is published.
+// Uploads from the members' page, with tus or PUT. The checks here run before the body is read, and the trackers repeat
+// them when the file is published.
 import * as v from 'valibot';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
@@ -43,7 +44,7 @@ const uploadSchema = v.object({
 
 const TUS_PATH = '/api/uploads';
 
-/** What `upload` takes beside the group and the path. */
+/** The parameters of `upload` besides the group and the path. */
 interface Details {
   readonly expect: number;
   readonly mtime_ms: number;
@@ -155,7 +156,10 @@ export class MemberUploads {
     };
   }
 
-  /** @param sizeBytes null: it has its room already. */
+  /**
+   * Checks rights and spool space, and returns the state of the target path.
+   * @param sizeBytes null if the space is already reserved.
+   */
   async #check(
     browser: Browser,
     { group_id, ...meant }: Omit<v.InferOutput<typeof uploadCheckSchema>, 'size'>,
@@ -199,14 +203,20 @@ function senderOf({ client }: Browser): Sender {
   return { kind: 'member', owner: client.identity.fingerprint };
 }
 
-/** @throws MtError FORBIDDEN, NOT_MEMBER, NOT_LOGGED_IN … */
+/**
+ * Checks that the user may write to the group, and returns its settings.
+ * @throws MtError FORBIDDEN, NOT_MEMBER, NOT_LOGGED_IN …
+ */
 async function requireWriter({ client }: Browser, groupId: string, wait: CallSettings): Promise<GroupSettings> {
   const settings = await readSettings(client, groupId, wait);
   if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${groupId}, and cannot change it`);
   return settings;
 }
 
-/** @throws MtError INVALID_NAME, FILE_EXISTS */
+/**
+ * Refuses a path that is ignored, differs from an entry only in case, or is not a file.
+ * @throws MtError INVALID_NAME, FILE_EXISTS
+ */
 function requireUsableName({ path, ignored: rule, existing }: UploadCheck): void {
   if (rule !== null) throw ignored(path, rule);
   if (existing && existing.path !== path) throw differsInCase(existing.path);
@@ -219,8 +229,10 @@ export function differsInCase(path: string): MtError {
 }
 
 /**
+ * Reads the .gitignore files in the ancestors of `path`.
  * @returns the patterns by directory, of those files that can be read now.
- * @throws MtError FORBIDDEN if the path is new and one of them cannot be applied whole. In a folder, such a file would wait.
+ * @throws MtError FORBIDDEN if the path is new and a .gitignore cannot be applied in full. In a folder, such a file
+ * would wait.
  */
 export async function gitignoresAbove(
   tree: FileTree,

@@ -1,4 +1,5 @@
-// What a visitor is told about each download, with that of the visitor's own system first. /get/ and the members' page both show this.
+// Describes the installers to a visitor, with that of the visitor's own system first. /get/ and the members' page both
+// show this.
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import {
   LINUX_INSTALLER_NAME,
@@ -25,7 +26,7 @@ const FILES: readonly (readonly [PackageSystem, Platform, title: string, instruc
   ['debian-arm64', 'linux-arm64', 'Debian and Ubuntu on ARM', DEBIAN],
 ];
 
-/** The first match counts: Android also says "Linux", and an iPhone "Mac OS X". */
+/** Platforms by User-Agent. The first match counts: Android's also contains "Linux", and an iPhone's "Mac OS X". */
 const USER_AGENTS: readonly (readonly [RegExp, Platform])[] = [
   [/Android|iPhone|iPad|CrOS/, 'phone'],
   [/Windows/, 'windows'],
@@ -53,7 +54,7 @@ const ON_PHONE = {
   for_operator: null,
 } as const;
 
-/** @param url the gateway's. */
+/** Returns the installers to offer to a browser. @param url the gateway's URL. */
 export function offersFor(index: PackageIndex, userAgent: string, url: string): PackageOffers {
   const all = FILES.flatMap(([system, platform, title, instructions]): [Platform, PackageOffer][] => {
     const file = index.files.find((one) => one.system === system);

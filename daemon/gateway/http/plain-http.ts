@@ -1,13 +1,16 @@
-// The answer to `http://` on the TLS port. It repeats nothing of the request, whose path may be a link's secret and whose Host is the
-// visitor's word. Only the front page is redirected: `curl -f` would take a redirect for the file, and a client that followed one would
-// keep sending its password in clear text.
+// The response to `http://` on the TLS port. It repeats nothing of the request, whose path may be a link's secret and
+// whose Host is untrusted. Only the front page is redirected: `curl -f` would take a redirect for the file, and a
+// client that followed a redirect would keep sending its password in clear text.
 
-/** A method is in upper case, and a TLS record begins with a byte below 32. */
+/**
+ * Reports whether a connection's first bytes are plain HTTP. A method is in upper case, and a TLS record begins with a
+ * byte below 32.
+ */
 export function isPlainHttp(first: Buffer): boolean {
   return /^[A-Z]/.test(first.toString('latin1', 0, 1));
 }
 
-/** @param first the bytes that have arrived. @param url the gateway's address. */
+/** Returns the raw HTTP response. @param first the bytes that have arrived. @param url the gateway's URL. */
 export function answerToPlainHttp(first: Buffer, url: string): string {
   const start = first.toString('latin1', 0, 8);
   const body = `This port needs https:// instead of http://. The gateway's address is ${url}\n`;

@@ -31,7 +31,7 @@ export class PurgeRoute {
     });
   }
 
-  /** @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS */
+  /** Has the trackers verify the account's password. @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS */
   async #requirePassword({ visitor }: Exchange, { client }: Browser, password: string): Promise<void> {
     const { guard, log } = this.#context;
     try {

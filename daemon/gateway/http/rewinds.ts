@@ -4,14 +4,17 @@ import { MtError } from '../../../codec/errors.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../folder/rewind/rewind.ts';
 import { AT_ONCE, Slots } from './limits.ts';
 
-/** About 10 MB. */
+/** The maximum number of paths in a plan: about 10 MB. */
 const PATHS_MAX = 10_000;
 /** A longer path counts as several. */
 const PATH_LENGTH = 256;
 
 const running = new Slots(AT_ONCE.rewinds);
 
-/** @throws MtError OVERLOADED; INVALID_ARGUMENT if the plan is too large. */
+/**
+ * Runs a rewind within the limits on plan size and concurrency.
+ * @throws MtError OVERLOADED; INVALID_ARGUMENT if the plan is too large.
+ */
 export function boundedRewind(
   trackers: RewindTrackers,
   userId: string,

@@ -21,10 +21,10 @@ import { LinkRoutes } from './link-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { PackageRoutes } from './package-routes.ts';
 
-// A link's address is its secret.
+// The headers of every response. Indexing is forbidden because a link's URL is its secret.
 const HEADERS = { ...pageHeaders({ hasForms: true }), 'x-robots-tag': 'noindex, nofollow' };
 
-/** @returns a function that answers a request, and never throws. */
+/** Returns the gateway's request handler, which never throws. */
 export function makeRouter(
   parts: Omit<RouteContext, 'guard'>,
   makeDav: (context: RouteContext) => { serve(exchange: Exchange): Promise<void> },
@@ -72,9 +72,11 @@ export function makeRouter(
   };
 }
 
-/** The mark on the page's root tells it that it has no daemon. */
+/**
+ * Loads the page's files. The `data-gateway` attribute on the root element signals to the page that it has no daemon.
+ */
 function readPage(): Map<string, () => Buffer> {
-  // From dist/daemon/, where this module is bundled.
+  // Relative to dist/daemon/, where this module is bundled.
   const files = ownFileReaders('web/', new URL('../web/', import.meta.url));
   const page = files.get('index.html')?.().toString().replace('<html ', '<html data-gateway ');
   return page ? files.set('index.html', () => Buffer.from(page)) : files;

@@ -31,13 +31,13 @@ const ACME_PROTOCOL = 'acme-tls/1';
 interface Connection {
   readonly name: string;
   readonly socket: Socket;
-  /** Its address's connections that have shown no valid session or link, oldest first. */
+  /** The connections from the same address that have shown no valid session or link, oldest first. */
   readonly strangers: Set<Connection> | null;
-  /** Requests that are being answered, or wait for their turn. */
+  /** The number of running or queued requests. */
   requestCount: number;
 }
 
-/** One request, until its body has arrived and its response has left. */
+/** The progress of one request, tracked until its body has arrived and its response has been sent. */
 interface Watched {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
@@ -88,7 +88,11 @@ export class HttpServer {
     return this.#admission.size;
   }
 
-  /** @param host null for every address. @returns the port. @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT */
+  /**
+   * Binds the port, and returns its number.
+   * @param host null for every address.
+   * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
+   */
   async listen(host: string | null, port: number): Promise<number> {
     const listening = once(this.#server, 'listening');
     this.#server.listen({ ...(host !== null && { host }), port, backlog: 1_024 });
@@ -100,14 +104,14 @@ export class HttpServer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** @param url the gateway's address. @param answer never throws. */
+  /** Passes each request to the handler, which must never throw. @param url the gateway's URL. */
   serve(url: string, answer: (exchange: Exchange) => Promise<void>): void {
     this.#url = url;
     const onRequest = (expectsContinue: boolean) => (request: IncomingMessage, response: ServerResponse) => {
       const connection = this.#connections.get(nameOf(request.socket));
       // A client may send its next request a moment before the last response is over. Nobody needs a longer pipeline.
       if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
-      // RFC 9112 §3.2.2: a request may name the whole address.
+      // RFC 9112 §3.2.2: the request target may be an absolute URL.
       request.url = request.url!.replace(/^https?:\/\/[^/?]*\/?/i, '/');
       const begin = () => void answer(this.#exchangeOf(request, response, connection, expectsContinue));
       if (response.socket) begin();
@@ -134,7 +138,10 @@ export class HttpServer {
     if (this.#server instanceof TlsServer) this.#server.setSecureContext(tlsOptionsOf(certificate));
   }
 
-  /** @param pem the key and certificate that a certificate authority's validation gets, or null once that is over. */
+  /**
+   * Sets the TLS-ALPN-01 response.
+   * @param pem the key and certificate for a certificate authority's validation, or null once that is over.
+   */
   setChallenge(pem: string | null): void {
     this.#challenge = pem === null ? null : createSecureContext({ cert: pem, key: pem });
   }
@@ -173,7 +180,10 @@ export class HttpServer {
     });
   }
 
-  /** A flood replaces its own oldest connections, so that a member at the same address still gets in. */
+  /**
+   * Applies the connection limits to a new socket. A flood displaces its own oldest connections, so that a member at
+   * the same address still gets in.
+   */
   #admit(socket: Socket): void {
     const name = nameOf(socket);
     const remote = socket.remoteAddress ?? '';
@@ -220,8 +230,9 @@ export class HttpServer {
       writtenSinceMs: nowMs,
     };
     this.#watched.add(watched);
-    // Node closes the connection of a client that asked for that, as nginx does, once the answer is written. Further bytes of a refused
-    // body would then cause a reset, which overtakes the answer. So only this side ends, until `#cutStalled` has lingered (RFC 9112 §9.6).
+    // If a client requests `Connection: close`, as nginx does, Node closes the socket once the response is written.
+    // Further bytes of a refused body would then cause a reset, which overtakes the response. So only half-close, until
+    // `#cutStalled` has lingered (RFC 9112 §9.6).
     socket.destroySoon = () => (request.complete ? Socket.prototype.destroySoon.call(socket) : void socket.end());
     response.once('close', () => {
       request.resume();
@@ -256,7 +267,9 @@ export class HttpServer {
     return addressGroup((this.#isProxy(remote) && this.#forwardedFor(request)) || remote);
   }
 
-  /** The last address that is not a proxy's. Those before it are the visitor's own words. */
+  /**
+   * Returns the last address in X-Forwarded-For that is not a proxy's. The visitor can forge the addresses before it.
+   */
   #forwardedFor({ headers }: IncomingMessage): string | null {
     const hops = String(headers['x-forwarded-for'] ?? '')
       .split(',')
@@ -270,7 +283,7 @@ export class HttpServer {
     for (const watched of this.#watched) {
       const { request, response, connection } = watched;
       const { bytesRead, bytesWritten, writableLength } = request.socket;
-      // Bytes that wait for the gateway, as those of a form with many small files do, are no delay of the client's.
+      // The client is not stalled while its bytes wait for the gateway, as those of a form with many small files do.
       const isWaitedFor = !request.complete && request.readableLength === 0;
       if (bytesRead - watched.readBytes >= UPLOAD_BYTES_PER_WINDOW_MIN || !isWaitedFor) {
         Object.assign(watched, { readBytes: bytesRead, readSinceMs: nowMs });
@@ -281,7 +294,7 @@ export class HttpServer {
       const isAnswered = watched.answeredAtMs <= nowMs;
       const isReusable = isAnswered && request.complete && !request.socket.writableEnded;
       if (connection.socket.destroyed || isReusable) this.#watched.delete(watched);
-      // The rest of a refused body is discarded for a moment, because a reset would overtake the answer.
+      // The rest of a refused body is drained briefly, because a reset would overtake the response.
       else if (nowMs - watched.answeredAtMs > TIMES.lingerMs) connection.socket.destroy();
       else if (nowMs - watched.readSinceMs > TIMES.bodyWindowMs) request.socket.destroy();
       else if (nowMs - watched.writtenSinceMs > TIMES.sendMs) cutConnection(response);
@@ -297,7 +310,7 @@ function nameOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
-/** One spelling for each IP address. */
+/** Returns the canonical spelling of an IP address. */
 function canonical(host: string): string {
   const plain = plainHost(host).replace(/%.*$/, '');
   return isIP(plain) === 6 ? new URL(`http://[${plain}]`).hostname.slice(1, -1) : plain;

@@ -14,7 +14,7 @@ interface SmallFilesParts {
   readonly reader: Reader;
   readonly access: ReadAccess;
   readonly groupId: string;
-  /** Such a content is read from the disk. */
+  /** Reports whether a content is in the spool, from where it is read instead. */
   readonly isSpooled: (hash: string) => boolean;
 }
 
@@ -27,7 +27,7 @@ export class SmallFiles {
     this.#links = new BatchLinks(parts.access.fetching);
   }
 
-  /** As `ZipSource.prefetch`. */
+  /** Fetches as many of the files as possible into memory. Implements `ZipSource.prefetch`. */
   async fetch(files: readonly FileNode[], signal: AbortSignal): Promise<Fetched> {
     const fetched: Fetched = new Map();
     const whole = files.filter(({ offset, hash }) => offset === 0 && !this.#parts.isSpooled(hash));
@@ -83,7 +83,7 @@ export class SmallFiles {
   }
 }
 
-/** The files that are in bundles, in groups whose bytes follow each other. */
+/** Groups the files of bundles into runs whose bytes are contiguous. */
 function adjacentInBundles(files: readonly FileNode[]): FileNode[][] {
   const groups: FileNode[][] = [];
   for (const file of files.filter(({ offset }) => offset > 0)) {

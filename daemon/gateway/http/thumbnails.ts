@@ -11,7 +11,10 @@ import { type Audited, type Downloader, type Downloads, memberOf, type TreeChoic
 import { type Exchange, readJson } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 
-/** A link's page has plain images, so one without a thumbnail must still load. The icon behind it then shows. */
+/**
+ * The placeholder for a missing thumbnail. A link's page has plain images, which must load. The icon behind the image
+ * then shows.
+ */
 const TRANSPARENT = Buffer.from('<svg xmlns="http://www.w3.org/2000/svg"/>');
 
 export class ThumbnailRoutes {
@@ -24,7 +27,7 @@ export class ThumbnailRoutes {
     this.#downloads = downloads;
   }
 
-  /** As a daemon answers `read_thumbnail`. */
+  /** Handles `read_thumbnail` for a member, with the same result as a daemon. */
   async answer(exchange: Exchange, browser: Browser): Promise<ThumbnailAnswer> {
     const { group_id, path, large = false } = await readJson(exchange, readApi.read_thumbnail.params);
     const from = { access: browser.access, groupId: group_id, revision: null };
@@ -34,10 +37,10 @@ export class ThumbnailRoutes {
     return thumbnailAnswerOf(thumbnail, large);
   }
 
-  /** The same answer, for the viewer on a link's page. */
+  /** Sends the large image in the format of `read_thumbnail`, for the viewer on a link's page. */
   async sendLarge(exchange: Exchange, wanted: Wanted, name: string): Promise<void> {
     const image = await this.#makeLarge(exchange, wanted, name);
-    // A slow reader keeps the answer in memory, so it counts as a download.
+    // A slow reader keeps the response in memory, so it counts as a download.
     await this.#downloads.inSlot(exchange, wanted.by, async () => {
       sendBody(exchange.response, 200, 'application/json', JSON.stringify(thumbnailAnswerOf(image, true)));
       if (!exchange.response.closed) await once(exchange.response, 'close');
@@ -51,7 +54,10 @@ export class ThumbnailRoutes {
     exchange.response.writeHead(200, headers).end(body);
   }
 
-  /** A large copy shows the content, so it is in the audit trail. @param name decides the type. */
+  /**
+   * Makes a large image and adds it to the audit trail, since it shows the content.
+   * @param name decides the media type.
+   */
   async #makeLarge(exchange: Exchange, wanted: Wanted, name = wanted.node.path): Promise<Buffer | null> {
     const image = await this.#make(exchange, { ...wanted, node: { ...wanted.node, path: name } }, true);
     if (image) this.#downloads.report(exchange, { ...wanted, isPreview: true });

@@ -1,5 +1,6 @@
-// The gateway's end of the tunnel: it joins a WebSocket to the private socket of its server's tracker. Nothing in a request chooses the
-// destination, and the bytes are TLS that the gateway cannot read. The tracker ends connections that are silent or do not authenticate.
+// The gateway's end of the tunnel: it joins a WebSocket to the private socket of its server's tracker. Nothing in a
+// request chooses the destination, and the bytes are TLS that the gateway cannot read. The tracker closes connections
+// that are silent or do not authenticate.
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocketServer } from 'ws';
@@ -9,11 +10,14 @@ import { connectToTunnel } from '../../../codec/service/tunnel-socket.ts';
 import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
 import { ADDRESSES_MAX, Slots, TIMES } from './limits.ts';
 
-/** A daemon has one for the tracker, and one for each relayed transfer. `each` is for one address. */
+/**
+ * The limits on concurrent tunnels. A daemon has one for the tracker, and one for each relayed transfer. `each` is for
+ * one address.
+ */
 export const TUNNELS_AT_ONCE = { total: 1_024, each: 256 } as const;
-/** Of one address. Each costs the tracker a TLS handshake. */
+/** The rate limit on new tunnels per address. Each costs the tracker a TLS handshake. */
 const NEW_TUNNELS = { burst: 300, perSecond: 30 } as const;
-/** For one end to take the last bytes, once the other has closed. */
+/** How long one end may read the last bytes after the other has closed. */
 const LINGER_MS = 30_000;
 
 export interface Upgrade {
@@ -35,7 +39,7 @@ export class Tunnel {
   readonly #rates = new TokenBuckets(NEW_TUNNELS, ADDRESSES_MAX);
   #server: Promise<WebSocketServer> | undefined;
 
-  /** @param directory of the tracker's socket. */
+  /** @param directory contains the tracker's socket. */
   constructor(directory: string) {
     this.#directory = directory;
   }
@@ -43,7 +47,7 @@ export class Tunnel {
   accept(upgrade: Upgrade): void {
     const { request, socket, visitor } = upgrade;
     socket.on('error', () => socket.destroy());
-    // Only browsers send it. A foreign page must not reach a tracker in its visitor's network.
+    // Only browsers send Origin. A foreign page must not reach a tracker in its visitor's network.
     if (request.headers.origin !== undefined) return refuse(socket, 403);
     if (this.#rates.tryTake(visitor, performance.now()) > 0) return refuse(socket, 429);
     this.#slots
@@ -51,7 +55,7 @@ export class Tunnel {
       .catch((error: unknown) => refuse(socket, isMtError(error, 'OVERLOADED') ? 429 : 503));
   }
 
-  /** Resolves when both connections have closed. */
+  /** Pipes the WebSocket to the tracker and back. Resolves when both connections have closed. */
   async #forward({ request, socket, head, visitor, onAdmitted }: Upgrade): Promise<void> {
     const visitorGone = closeOf(socket);
     this.#server ??= import('ws').then(
@@ -61,7 +65,7 @@ export class Tunnel {
     const tracker = await connectToTunnel(this.#directory, visitor);
     const trackerGone = closeOf(tracker);
     let isOpen = false;
-    // Synchronous. It answers a wrong handshake itself.
+    // This call is synchronous, and rejects an invalid handshake itself.
     server.handleUpgrade(request, socket, head, (webSocket) => {
       isOpen = true;
       onAdmitted();
@@ -75,7 +79,7 @@ export class Tunnel {
       socket.destroy();
       tracker.destroy();
     };
-    // Behind unread bytes, the tracker's end is not noticed.
+    // A close by the tracker goes unnoticed behind unread bytes, so time out.
     tracker.setTimeout(TIMES.sendMs, cut);
     await Promise.race([visitorGone, trackerGone]);
     const timer = setTimeout(cut, LINGER_MS).unref();
