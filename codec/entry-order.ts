@@ -4,9 +4,9 @@ import * as v from 'valibot';
 import { isBelow, parentOf } from './group-path.ts';
 import { TREE_PATH_BYTES_MAX } from './limits.ts';
 
-/** With the longest paths, a page still fits a frame. */
+/** The page size, chosen so that a page of the longest paths fits a frame. */
 export const ENTRIES_PER_PAGE = 100;
-/** Every word costs one pass over every path. */
+/** The most words in a search. Each costs one pass over every path. */
 const WORDS_MAX = 8;
 const NOT_ASCII = /[^ -~]/;
 /** Letters that Unicode does not decompose into a base letter and an accent. */
@@ -56,12 +56,15 @@ export function sortKeyOf({ path, kind, size, changed_at, editor }: Sortable, or
   return { path, is_directory: kind === 'directory', value };
 }
 
-/** The words of a search, folded. */
+/** Splits a search into distinct words, in lower case and without accents. */
 export function wordsOf(text: string): string[] {
   return [...new Set(fold(text).split(/[\s/]+/))].filter((word) => word !== '').slice(0, WORDS_MAX);
 }
 
-/** A search finds a path that has every word, and at least one of them in its last name. */
+/**
+ * Returns a query's path predicate. A search matches a path that contains every word, at least one of them in its last
+ * component.
+ */
 export function matcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): (path: string) => boolean {
   if (scope === 'entry') return (path) => path === text;
   if (scope === 'directory') return (path) => isBelow(path, text) && parentOf(path).length === text.length;
@@ -72,7 +75,10 @@ export function matcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): 
   };
 }
 
-/** The same search for the names in one directory. @param prefix its path, with the last slash. */
+/**
+ * Returns the search predicate for the names in one directory.
+ * @param prefix the directory's path, with its trailing slash.
+ */
 export function nameMatcherOf(words: readonly string[], prefix: string): (leaf: string) => boolean {
   const folded = fold(prefix);
   const missing = words.filter((word) => !folded.includes(word));
@@ -85,7 +91,7 @@ export function nameMatcherOf(words: readonly string[], prefix: string): (leaf: 
 
 interface Ranked<T> {
   readonly key: SortKey;
-  /** The last name, folded. */
+  /** The last path component, folded. */
   readonly name: string;
   readonly item: T;
 }
@@ -104,7 +110,7 @@ export class PageSelector<T> {
     this.#after = after && ranked(after, null);
   }
 
-  /** @param leaf the path's last name, if the caller has it. */
+  /** Offers an entry for the page. @param leaf the path's last component, if the caller has it. */
   add(key: SortKey, item: T, leaf?: string): void {
     const entry = ranked(key, item, leaf);
     if (this.#after && this.#compare(entry, this.#after) <= 0) return;
@@ -112,7 +118,7 @@ export class PageSelector<T> {
     else if (this.#best.push(entry) === 2 * ENTRIES_PER_PAGE) this.#trim();
   }
 
-  /** `hasMore`: further entries follow the page. */
+  /** Returns the sorted page. `hasMore`: further entries follow it. */
   page(): { readonly items: T[]; readonly lastKey: SortKey | null; readonly hasMore: boolean } {
     this.#trim();
     return {
@@ -141,7 +147,7 @@ function ranked<T>(key: SortKey, item: T, leaf = key.path.slice(key.path.lastInd
   return { key, item, name: fold(leaf) };
 }
 
-/** Lower case, without accents. */
+/** Converts text to lower case without accents. */
 function fold(text: string): string {
   const lower = text.toLowerCase();
   if (!NOT_ASCII.test(lower)) return lower;
@@ -152,7 +158,7 @@ function compare(a: string | number, b: string | number): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Runs of digits compare as numbers, so `file 2` precedes `file 10`. */
+/** Compares names, with runs of digits as numbers, so `file 2` precedes `file 10`. */
 function compareNaturally(a: string, b: string): number {
   let i = 0;
   let j = 0;

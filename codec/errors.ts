@@ -61,7 +61,7 @@ export const EXIT_OF = {
   PROTOCOL_VERSION: 3, // no common protocol version
   TOO_LARGE: 2, // beyond a limit of codec/limits.ts
   OVERLOADED: 7, // the receiver's queue is full: try later
-  CLIENT_EXPIRED: 7, // the exactly-once client session is gone: the fate of a retried command is unknown
+  CLIENT_EXPIRED: 7, // the exactly-once client session is gone, so a retried command's outcome is unknown
   CANCELLED: 130, // the caller gave up
   CLOSED: 7, // the connection ended before the reply
 } as const;
@@ -112,7 +112,7 @@ export interface ErrorWire extends Reason {
 export class MtError extends Error {
   /** A newer program may send a code that this one does not know. The message then explains it. */
   readonly code: ErrorCode;
-  /** JavaScript has taken the name `cause` for the underlying error. */
+  /** The message with its cause and arguments. `Error.cause` is already the underlying error. */
   readonly reason: Reason;
   readonly suggestion: string | undefined;
   readonly command: string | undefined;
@@ -135,7 +135,7 @@ export class MtError extends Error {
     return Object.hasOwn(EXIT_OF, this.code) ? EXIT_OF[this.code] : EXIT_OF.INTERNAL;
   }
 
-  /** @param version protocol version of the reader. */
+  /** Serialises the error. @param version the receiver's protocol version. */
   toWire(version = Number.POSITIVE_INFINITY): ErrorWire {
     const code = codeFor(this.code, version);
     const { message, suggestion, command } = this;
@@ -162,10 +162,13 @@ export function codeFor(code: ErrorCode, version: number): ErrorCode {
   return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
 }
 
-/** The fields of a reason beside its sentence. Releases up to 0.6.0 omit both. */
+/** The fields of a reason besides its message. Releases up to 0.6.0 omit both. */
 export const causeEntries = { cause: v.optional(v.string()), args: v.optional(v.record(v.string(), v.string())) };
 
-/** Lenient, so that a newer program's unknown codes and fields do not lose the message. */
+/**
+ * An error without a cause. The schema is lenient, so that a newer program's unknown codes and fields do not lose the
+ * message.
+ */
 export const bareErrorSchema = v.object({
   code: v.custom<ErrorCode>((code) => typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code), 'an error code'),
   message: v.pipe(v.string(), v.maxLength(4096)),
@@ -181,7 +184,10 @@ export function isMtError(error: unknown, ...codes: ErrorCode[]): error is MtErr
   return error instanceof MtError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** A `catch` handler for refusals that are an answer, such as NO_SUCH_FILE. Without codes it takes every MtError. It rethrows the rest. */
+/**
+ * Returns a `catch` handler that maps expected errors, such as NO_SUCH_FILE, to null and rethrows the rest. Without
+ * codes it maps every MtError.
+ */
 export function nullOn(...codes: ErrorCode[]): (error: unknown) => null {
   return (error) => {
     if (isMtError(error, ...codes)) return null;

@@ -8,19 +8,22 @@ const SEPARATOR = '\u2215';
 const ASCII = /^[ -~]*$/;
 const encoder = new TextEncoder();
 
-/** `notes/plan.txt` is `notes∕plan.txt`. */
+/** Flattens a path to a file name: `notes/plan.txt` becomes `notes∕plan.txt`. */
 export function fileNameOfPath(path: string): string {
   return path.replaceAll('/', SEPARATOR);
 }
 
-/** The inverse. A name that does not split into valid names (`a∕∕b`, `∕a`, `a∕..`) is one top-level name. */
+/**
+ * Converts a flat file name back to a path. A name that does not split into valid names (`a∕∕b`, `∕a`, `a∕..`) is one
+ * top-level name.
+ */
 export function pathOfFileName(fileName: string): string {
   if (!fileName.includes(SEPARATOR)) return fileName;
   const names = fileName.split(SEPARATOR);
   return names.every(isValidFileName) ? names.join('/') : fileName;
 }
 
-/** Why a group cannot have this path; null if it can. */
+/** Returns why a group cannot have this path, or null if the path is valid. */
 export function pathProblem(path: string): string | null {
   if (path.length > TREE_PATH_BYTES_MAX / 3 && encoder.encode(path).length > TREE_PATH_BYTES_MAX) {
     return `Its path is longer than ${TREE_PATH_BYTES_MAX} bytes`;
@@ -40,7 +43,7 @@ export const groupPathSchema = v.pipe(
   v.check((path) => pathProblem(path) === null, 'a path in a group'),
 );
 
-/** '' for a top-level path. */
+/** Returns the parent directory; '' for a top-level path. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
@@ -49,7 +52,7 @@ export function lastName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** `directory` is '' for the root. */
+/** Appends a name to a directory, which is '' for the root. */
 export function join(directory: string, name: string): string {
   return directory === '' ? name : `${directory}/${name}`;
 }
@@ -65,8 +68,8 @@ export function isBelow(path: string, directory: string): boolean {
 }
 
 /**
- * Whether a symbolic link at `path` resolves inside the folder. `..` may only lead the target: after another name it could follow a second
- * symlink and leave from there.
+ * Reports whether a symlink at `path` resolves inside the folder. `..` is allowed only at the start of the target:
+ * after another name, it could follow a second symlink and escape from there.
  */
 export function isInsideSymlink(path: string, target: string): boolean {
   if (target === '' || target.startsWith('/') || /^[a-z]:|[\\\0]/i.test(target) || !target.isWellFormed()) return false;

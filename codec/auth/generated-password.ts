@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-/** A password that an operator hands over: 16 letters and digits, which nobody guesses, and which can be read out on the phone. */
+/** Generates a password for an operator to hand over: 16 random hex digits, which can be read out on the phone. */
 export function generatePassword(): string {
   return randomBytes(8).toString('hex');
 }

@@ -17,7 +17,7 @@ import { MtError, withCommand } from '../errors.ts';
 import { type Address, addressSchema } from '../ids.ts';
 import { HOST_LENGTH_MAX } from '../limits.ts';
 
-/** A later format gets another number. */
+/** The start of every code. The digit is the format's version. */
 const PREFIX = 'mt1';
 /** Bitcoin's alphabet. */
 const DIGITS = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
@@ -28,7 +28,7 @@ const FINGERPRINT_SIZE = 32;
 const ID_SIZE = 6;
 const SECRET_SIZE = 16;
 const CHECKSUM_SIZE = 4;
-/** Enough for a long mail with its headers. */
+/** The longest text that is searched for a code; enough for a long mail with its headers. */
 export const INVITATION_TEXT_LENGTH_MAX = 65_536;
 /** The digits of a code with three of the longest host names, after the prefix. */
 const DIGITS_MAX = 1_140;
@@ -36,7 +36,7 @@ const DIGITS_MAX = 1_140;
 const STARTS_MAX = 64;
 /** The prefix, also broken by a line end or stuck to a word, but not in the middle of another code. */
 const START = /(?<!\w{20})m ?t ?1/gi;
-/** Fewer digits in a row are a word, such as a time zone or a host name, not a code. */
+/** Matches a code of a later format. A shorter run of digits is a word, such as a time zone or a host name. */
 const LATER_FORM = /\bmt[2-9][1-9A-HJ-NP-Za-km-z]{40}/i;
 
 const COPY_IT = 'Copy all of it, from "mt1" to its end, and try again. Nothing was changed.';
@@ -46,13 +46,13 @@ const NEW_LOGIN_CODE = withCommand(
 );
 
 export interface Invitation {
-  /** One to three of them, in the order in which they are tried. */
+  /** One to three addresses, in the order in which they are tried. */
   readonly trackers: readonly Address[];
   /** The fingerprint of the cluster key, in hex. */
   readonly fingerprint: string;
   /** 12 hexadecimal digits. Public: it identifies the invitation but does not authorise its use. */
   readonly id: string;
-  /** Authorises its use. The trackers store only `hashSecret` of it. */
+  /** Authorises the use of the invitation. The trackers store only its `hashSecret`. */
   readonly secret: Uint8Array<ArrayBuffer>;
 }
 
@@ -67,7 +67,9 @@ export function generateInvitation(): Pick<Invitation, 'id' | 'secret'> {
   return { id: randomBytes(ID_SIZE).toString('hex'), secret: Uint8Array.from(randomBytes(SECRET_SIZE)) };
 }
 
-/** The hash that the trackers store. The secret is random, so it needs no slow hash. */
+/**
+ * Returns the hash of an invitation's secret, which the trackers store. The secret is random, so a fast hash suffices.
+ */
 export function hashSecret({ id, secret }: Pick<Invitation, 'id' | 'secret'>): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(createHash('sha256').update(`mini-torrent invitation ${id}`).update(secret).digest());
 }
@@ -84,7 +86,7 @@ export function encodeInvitation({ trackers, fingerprint, id, secret }: Invitati
   return PREFIX + toBase58(Buffer.concat([body, checksumOf(body)]));
 }
 
-/** A server code has the form of an invitation, but only the trackers' addresses and the fingerprint. It admits nobody. */
+/** Encodes a server code: an invitation with only the trackers' addresses and the fingerprint. It admits nobody. */
 export function encodeServerCode(cluster: Pick<Invitation, 'trackers' | 'fingerprint'>): string {
   return encodeInvitation({ ...cluster, id: '00'.repeat(ID_SIZE), secret: new Uint8Array(SECRET_SIZE) });
 }
@@ -93,14 +95,17 @@ export function isServerCode({ id, secret }: Pick<Invitation, 'id' | 'secret'>):
   return /^0+$/.test(id) && secret.every((byte) => byte === 0);
 }
 
-/** @throws MtError INVALID_INVITATION */
+/** Rejects a server code where an invitation is required. @throws MtError INVALID_INVITATION */
 export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void {
   if (!isServerCode(code)) return;
   const message = 'This code is no invitation: it only tells the program where the server is';
   throw new MtError('INVALID_INVITATION', message, 'Log in with your name and password.');
 }
 
-/** A login code has the form of an invitation too. It is the second proof for one login of one account. */
+/**
+ * Returns the error for a used or expired login code. A login code has the form of an invitation, and is the second
+ * factor for one login of one account.
+ */
 export function loginCodeOver(): MtError {
   return new MtError(
     'INVALID_INVITATION',
@@ -109,7 +114,7 @@ export function loginCodeOver(): MtError {
   );
 }
 
-/** The bearer of the secret may know whose it is. */
+/** Returns the error for another account's login code. It names that account, which the secret's bearer may know. */
 export function loginCodeOfAnother(userId: string): MtError {
   return new MtError(
     'INVALID_INVITATION',
@@ -118,18 +123,21 @@ export function loginCodeOfAnother(userId: string): MtError {
   );
 }
 
-/** Browsers send no fragment, neither to a server nor as a referrer, so the code reaches no log. `decodeInvitation` reads the address too. */
+/**
+ * Returns the invitation as a URL, which `decodeInvitation` also accepts. The code is in the fragment, which browsers
+ * send neither to a server nor as a referrer, so it reaches no log.
+ */
 export function invitationUrlOf(gatewayUrl: string, code: string): string {
   return `${gatewayUrl}/#join=${code}`;
 }
 
-/** The gateway's address, if a text has the invitation as a web address. */
+/** Returns the gateway's origin, if the text contains an invitation URL. */
 export function gatewayUrlIn(text: string): string | null {
   const origin = /https?:\/\/[\w.:[\]-]{1,280}(?=\/?#join=)/i.exec(text)?.[0];
   return URL.parse(origin ?? '')?.origin ?? null;
 }
 
-/** The web address or else the code in a text, without the words around it. @throws MtError INVALID_INVITATION */
+/** Extracts the invitation URL, or else the bare code, from a text. @throws MtError INVALID_INVITATION */
 export function extractInvitation(text: string): string {
   const code = encodeInvitation(decodeInvitation(text));
   const url = gatewayUrlIn(text);
@@ -137,9 +145,9 @@ export function extractInvitation(text: string): string {
 }
 
 /**
- * Finds the code in a text, as it came through chat programs and mail. The words around it are ignored, and so are line breaks, spaces and
- * quotation marks within it: its checksum tells where it ends.
- * @throws MtError INVALID_INVITATION when there is no whole code, or more than one; it never repeats the text.
+ * Finds and decodes the code in a text that has passed through chat programs or mail. Surrounding words are ignored, as
+ * are line breaks, spaces and quotation marks within the code: the checksum determines its end.
+ * @throws MtError INVALID_INVITATION if there is no whole code, or more than one. The error never repeats the text.
  */
 export function decodeInvitation(typed: string): Invitation {
   if (typed.length > INVITATION_TEXT_LENGTH_MAX) {
@@ -155,7 +163,7 @@ export function decodeInvitation(typed: string): Invitation {
   throw new MtError('INVALID_INVITATION', 'This text has more than one invitation code', 'Copy only the one for you.');
 }
 
-/** The bytes before the checksum, if the digits from `start` to the end of some word are a whole code. */
+/** Returns the bytes before the checksum, if the digits from `start` to the end of some word are a whole code. */
 function bodyAt(text: string, start: number): Buffer | null {
   let value = 0n;
   let count = 0;
@@ -232,7 +240,7 @@ function checksumOf(body: Uint8Array): Buffer {
   return createHash('sha256').update(PREFIX).update(body).digest().subarray(0, CHECKSUM_SIZE);
 }
 
-/** The first byte is never 0, so no zeros are lost. */
+/** Encodes bytes as base58. The first byte is never 0, so no leading zeros are lost. */
 function toBase58(bytes: Buffer): string {
   let text = '';
   for (let rest = BigInt(`0x${bytes.toString('hex')}`); rest > 0n; rest /= 58n)

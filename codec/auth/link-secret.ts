@@ -20,7 +20,10 @@ export function generateLinkSecret(): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(randomBytes(LINK_SECRET_SIZE));
 }
 
-/** Hex, because mail programs and chats leave a closing `-` or `_` out of an address. @returns null unless the text is one. */
+/**
+ * Parses a link's secret. It is hex, because mail and chat programs drop a trailing `-` or `_` from a URL.
+ * @returns null if the text is not a secret.
+ */
 export function parseLinkSecret(text: string): Uint8Array<ArrayBuffer> | null {
   return /^[0-9a-f]{32}$/.test(text) ? Uint8Array.from(Buffer.from(text, 'hex')) : null;
 }
@@ -30,12 +33,12 @@ export function linkUrlsOf(gatewayUrl: string, secret: Uint8Array): { url: strin
   return { url: `${gatewayUrl}/s/${text}`, download_url: `${gatewayUrl}/d/${text}` };
 }
 
-/** The secret in a text that has one of a link's addresses, whatever surrounds that. */
+/** Extracts the secret from a text that contains any of a link's URLs. */
 export function secretInAddress(text: string): Uint8Array | null {
   return parseLinkSecret(/\/[sdf]\/([0-9a-f]{32})(?![0-9a-f])/i.exec(text)?.[1]?.toLowerCase() ?? '');
 }
 
-/** Whether the internet can reach an address, judged by its host alone. */
+/** Classifies a URL as reachable from the internet or not, by its host alone. */
 export function reachOf(url: string): 'public' | 'private' {
   const host = URL.parse(url)?.hostname.replace(/^\[|[\].]$/g, '') ?? '';
   if (isIP(host) === 0) return PRIVATE_NAME.test(host) ? 'private' : 'public';
@@ -54,17 +57,24 @@ export function linkKeyOf(secret: Uint8Array): KeyObject {
   return keyFromSeed(derive('key', secret));
 }
 
-/** What a visitor shows after the password was verified once. It needs both the secret and the stored hash. */
+/**
+ * Derives the token that a visitor presents once the link's password has been verified. Deriving it needs both the
+ * secret and the stored hash.
+ */
 export function passwordProofOf(secret: Uint8Array, storedHash: string): Uint8Array<ArrayBuffer> {
   return derive(`password ${storedHash}`, secret);
 }
 
-/** @param seed 32 secret bytes. */
+/** Derives an Ed25519 private key. @param seed 32 secret bytes. */
 export function keyFromSeed(seed: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' });
 }
 
-/** @returns the origin. @throws MtError INVALID_ARGUMENT */
+/**
+ * Parses a gateway's URL, which must have no path and, except on loopback, use HTTPS.
+ * @returns the origin.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function parseGatewayUrl(option: string, text: string): string {
   const typed = text.trim();
   const url = URL.parse(typed.includes('://') ? typed : `https://${typed}`);

@@ -23,7 +23,7 @@ export const RELAY_SELECTOR = 0x52;
 const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
 export const PASS_BYTES_MAX = 1_024;
-/** Both daemons get the pass at the same time, and have given up after this long. */
+/** The lifetime of a pass. Both daemons receive it at the same time, and have given up after this long. */
 export const PASS_TTL_MS = 60_000;
 /** Largest payload of the frames above. */
 const PAYLOAD_BYTES_MAX = PASS_BYTES_MAX + 512;
@@ -33,7 +33,7 @@ const passSchema = v.strictObject({
   call: tokenSchema,
   /** The downloader, whose rate limit applies. */
   user_id: idSchema,
-  /** The two keys. */
+  /** The key fingerprints of the two daemons. */
   between: v.strictTuple([fingerprintSchema, fingerprintSchema]),
   /** Unix ms. */
   expires_at: countSchema,
@@ -81,7 +81,7 @@ export function signPass(pass: Pass, clusterKey: KeyObject): Uint8Array<ArrayBuf
   return Uint8Array.from(encodeCbor([body, sign(null, Buffer.concat([PASS_DOMAIN, body]), clusterKey)]));
 }
 
-/** A daemon's answer to the relay's challenge. */
+/** Returns a daemon's signed response to the relay's challenge. */
 export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
   const key = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const proof = sign(null, Buffer.concat([PROOF_DOMAIN, nonce, pass]), privateKey);

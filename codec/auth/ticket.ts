@@ -9,7 +9,7 @@ import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
 /** Domain separation from everything else that the cluster key signs. */
 const DOMAIN = Buffer.from('mini-torrent ticket v1\0');
 const BATCH_DOMAIN = Buffer.from('mini-torrent batch ticket v1\0');
-/** The longest file name (FLAT_NAME_BYTES_MAX) and about 500 bytes of other fields. */
+/** The largest ticket: the longest file name (FLAT_NAME_BYTES_MAX) and about 500 bytes of other fields. */
 export const TICKET_BYTES_MAX = 3_072;
 /** Clocks of trackers and daemons may differ by this much. */
 export const CLOCK_SKEW_MS = 60_000;
@@ -26,7 +26,7 @@ const grantEntries = {
   expires_at: countSchema,
 };
 const ticketSchema = v.strictObject({ ...grantEntries, file_name: fileNameSchema, manifest_hash: sha256Schema });
-/** `contents`: the digest of all manifest hashes that it grants (codec/tracker/batch.ts). */
+/** A ticket for a batch. `contents` is the digest of all manifest hashes that it grants (codec/tracker/batch.ts). */
 const batchTicketSchema = v.strictObject({ ...grantEntries, contents: sha256Schema });
 export type Ticket = v.InferOutput<typeof ticketSchema>;
 export type BatchTicket = v.InferOutput<typeof batchTicketSchema>;
@@ -42,15 +42,15 @@ export function signBatchTicket(ticket: BatchTicket, clusterKey: KeyObject): Uin
 }
 
 /**
- * Checks form, signature and time. The caller checks group, file and bearer.
- * @param clusterKeys the public keys that are valid now (two while a rotation is under way).
- * @throws MtError FORBIDDEN, saying which check failed.
+ * Decodes a ticket, and verifies its signature and validity period. The caller checks group, file and bearer.
+ * @param clusterKeys the public keys that are valid now (two during a rotation).
+ * @throws MtError FORBIDDEN, naming the check that failed.
  */
 export function openTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): Ticket {
   return inTime(decode(verifiedBody(DOMAIN, bytes, clusterKeys), ticketSchema), nowMs);
 }
 
-/** As `openTicket`. */
+/** Decodes and verifies a batch ticket, as `openTicket` does for a single file. */
 export function openBatchTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): BatchTicket {
   return inTime(decode(verifiedBody(BATCH_DOMAIN, bytes, clusterKeys), batchTicketSchema), nowMs);
 }
@@ -77,8 +77,8 @@ function inTime<T extends Grant>(grant: T, nowMs: number): T {
 }
 
 /**
- * A new ticket's lifetime in ms, which its bearer can use regardless of the local clock.
- * @throws MtError FORBIDDEN if it cannot be parsed.
+ * Returns a new ticket's lifetime in ms, which its bearer can rely on regardless of the local clock.
+ * @throws MtError FORBIDDEN if the ticket cannot be parsed.
  */
 export function lifeOfTicket(bytes: Uint8Array): number {
   const { not_before, expires_at } = decode(decode(bytes, envelopeSchema)[0], ticketSchema);

@@ -14,7 +14,10 @@ export interface TrackerInfo {
 }
 
 const LINES_MAX = 10_000;
-/** What editors and web pages add unseen; NUL is left of UTF-16 that PowerShell's `>>` appended to a file in UTF-8. */
+/**
+ * Invisible characters that editors and web pages add. A lone NUL comes from UTF-16 text that PowerShell's `>>`
+ * appended to a UTF-8 file.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is dropped
 const INVISIBLE = /(?<!\0)\0(?!\0)|[\x1a\p{Cf}]/gu;
 /** `Tracker 1`, `Trackers:`; the address may follow a colon or an equals sign. */
@@ -23,7 +26,7 @@ const TITLE = /^tracker(?:s?:|(?:\s+|\s*:\s+)(\d{1,2})(?:\s*[:=]\s*(.*))?)$/i;
 const MAYBE_TITLE = /^(?!localhost)(?:[A-Za-z]{3,}:?\s+[1-7]?\d|[A-Z][a-z]+:?\s+20\d\d)$/;
 const FILE_HELP = 'Each tracker is "ip:port" on a line of its own, or the IP and the port on two lines.';
 
-/** @throws MtError INVALID_TRACKER_INFO naming the line. */
+/** Parses the text of a tracker info file. @throws MtError INVALID_TRACKER_INFO naming the line. */
 export function parseTrackerInfo(text: string, name = 'tracker info file'): TrackerInfo {
   const addresses: Address[] = [];
   const keyFingerprints: string[] = [];
@@ -76,14 +79,16 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
   return { addresses, keyFingerprints };
 }
 
-/** `ip port`, `ip:port`, `[v6]:port`, with a host name for the IP if you like; null when it is none of these. */
+/**
+ * Parses `host port`, `host:port` or `[v6]:port`, with an IP address or a name as host. Returns null for other text.
+ */
 export function parseAddress(typed: string): Address | null {
   const text = typed.normalize('NFKC').trim();
   const match = /^(\[[^\]]+\]|[^:,;\s]+)\s*[:,;]\s*(\d+)[,;]?$/.exec(text) ?? /^(\S+)\s+(\d+)$/.exec(text);
   return match && toAddress(match[1]!, match[2]!);
 }
 
-/** An address to listen on, whose port may be 0: any free one. */
+/** Parses a listen address, in which port 0 means any free port. */
 export function parseListen(text: string): Address | null {
   const address = parseAddress(text.replace(/([:\s])0$/, '$11'));
   return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
@@ -99,13 +104,16 @@ function toAddress(host: string, port: string): Address | null {
   return v.is(addressSchema, address) && isHost(address.host) ? address : null;
 }
 
-/** What looks like an IP address is one; the last label of a host name is never all digits (RFC 1123 §2.1). */
+/** Rejects a malformed IP address. The last label of a host name is never all digits (RFC 1123 §2.1). */
 function isHost(host: string): boolean {
   if (host.includes(':')) return isIPv6(host);
   return isIPv4(host) || !/(^|\.)\d+$/.test(host);
 }
 
-/** Loopback: where a missing cluster key may be made and a fingerprint be trusted on first use. */
+/**
+ * Reports whether the host is loopback, where a missing cluster key may be created and a fingerprint trusted on first
+ * use.
+ */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 }

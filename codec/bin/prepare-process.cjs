@@ -1,4 +1,5 @@
-// Changes the defaults of Node that are wrong for all three programs. In old syntax, for it runs before anything else.
+// Overrides the Node defaults that are wrong for all three programs. Uses old syntax, since it runs before anything
+// else.
 'use strict';
 
 /**

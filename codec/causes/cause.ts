@@ -1,16 +1,19 @@
 // The form of a row in the table of causes (causes.ts), and the shorthands that write one.
 import type { Advice } from '../errors.ts';
 
-/** The page's button. */
+/** The action that the page offers as a button. */
 export type Remedy = 'locate' | 'stop' | 'select' | 'reveal' | 'rename-at-gateway';
 
-/** `stopped`: nothing in the folder syncs. `waiting`: it ends without the user. */
+/** How serious a cause is. `stopped`: nothing in the folder syncs. `waiting`: it resolves without the user. */
 export type Severity = 'stopped' | 'problem' | 'waiting';
 
-/** Chooses between the words for a terminal and for a page, whose readers know a server, computers, folders and buttons. */
+/**
+ * Selects the terminal's or the page's variant of a text. A page's readers know only a server, computers, folders and
+ * buttons.
+ */
 export type Say = (atTerminal: string, onPage?: string) => string;
 
-/** Without a final full stop. The arguments are inserted as they are, so a name is never reworded. */
+/** Formats a message, without a final full stop. Arguments are inserted verbatim, so a name is never reworded. */
 export type Words<Name extends string> = (args: Readonly<Record<Name, string>>, say: Say) => string;
 
 /** Makes a command line from its first words, a file's name, and what follows the name. It quotes the name for one shell. */
@@ -19,14 +22,17 @@ export type FileCommand = (start: string, name: string, more?: { operand?: strin
 export interface Cause<Name extends string = never> {
   readonly severity: Severity;
   readonly remedy: Remedy | null;
-  /** What has happened, as a page's heading. `message`: the error's own message is plain enough. null: `text` says it. */
+  /** A page's heading, which states what happened. `message`: use the error's own message. null: `text` states it. */
   readonly title: Words<Name> | 'message' | null;
   readonly text: Words<Name> | null;
-  /** For the icon and its notifications. It has no arguments, because a lock screen may show it. */
+  /** The text for the icon and its notifications. It has no arguments, because a lock screen may show it. */
   readonly notice?: readonly [text: string, advice: string];
-  /** It follows from an outage of the server, which has its own banner. */
+  /** Whether the cause follows from a server outage, which has its own banner. */
   readonly isOfOutage?: true;
-  /** The suggestion of a tracker's error, if it names a file. Only the daemon knows how its user's shell quotes that. */
+  /**
+   * Builds the suggestion of a tracker's error that names a file. Only the daemon knows how its user's shell quotes
+   * names.
+   */
   readonly suggestion?: (args: Readonly<Record<Name, string>>, mt: FileCommand) => Advice;
 }
 
@@ -36,12 +42,12 @@ function wordsOf<Name extends string>(text: Text<Name>): Words<Name> {
   return typeof text === 'string' ? () => text : text;
 }
 
-/** A path's problem. The text follows the path, as in `plan.txt: <text>`. */
+/** Defines the cause of a problem with one path. The text follows the path, as in `plan.txt: <text>`. */
 export function problem<Name extends string = never>(remedy: Remedy | null, text: Text<Name>): Cause<Name> {
   return { severity: 'problem', remedy, title: null, text: wordsOf(text) };
 }
 
-/** What has happened, and what to do. */
+/** Defines a cause with a title (what happened) and a text (what to do). */
 export function titled<Name extends string = never>(
   title: Text<Name>,
   text: Text<Name> | null,
@@ -56,7 +62,7 @@ export function titled<Name extends string = never>(
   };
 }
 
-/** An error whose message suits a page, and whose suggestion does not. */
+/** Defines a cause for which a page shows the error's own message, but `text` instead of its suggestion. */
 export function advised<Name extends string = never>(
   text: Text<Name> | null,
   suggestion?: Cause<Name>['suggestion'],

@@ -1,5 +1,6 @@
-// The one table of causes: why a folder does not sync, or a request has failed. A program reports a cause with its arguments, and `mt`,
-// the page and the icon look up its severity, its remedy and its words here. No program reads another's sentences.
+// The table of causes: why a folder does not sync, or a request has failed. A program reports a cause with its
+// arguments, and `mt`, the page and the icon look up its severity, remedy and message here. No program parses another's
+// messages.
 //
 // The names of causes and arguments are public (`cause` and `args` in JSON): add to them, and never rename one.
 import type { Advice, ErrorCode, MtError, Reason } from '../errors.ts';
@@ -19,23 +20,26 @@ type Reported = Reason & { readonly code?: string | null | undefined };
 const AT_TERMINAL: Say = (words) => words;
 const ON_PAGE: Say = (_, words = '') => words;
 
-/** A reason in the table's words for a terminal. */
+/** Returns the reason for a cause, with the table's terminal message. */
 export function because<C extends CauseName>(cause: C, ...args: ArgsOf<C>): Reason {
   const { text } = CAUSES[cause] as Cause<string>;
   return withCause(text?.(args[0] ?? {}, AT_TERMINAL) ?? '', cause, ...args);
 }
 
-/** A reason with its own message for a terminal. */
+/** Returns the reason for a cause, with a custom terminal message. */
 export function withCause<C extends CauseName>(message: string, cause: C, ...[args]: ArgsOf<C>): Reason {
   return { message, cause, ...(args && { args }) };
 }
 
-/** Puts plain words before a reason, for every reader. */
+/** Prepends text to a reason, both for the terminal and for pages. */
 export function prefixed(lead: string, { message, cause, args }: Reason): Reason {
   return { message: lead + message, ...(cause && { cause }), args: { ...args, lead: lead + (args?.lead ?? '') } };
 }
 
-/** An error as a folder's trouble. Its suggestion becomes a part of the message, so a page gets the words without a command apart. */
+/**
+ * Converts an error to a folder's problem. The suggestion is appended to the message, so `args.plain` gives pages the
+ * message without a command.
+ */
 export function troubleOf({ code, reason, message, suggestion, command }: MtError): Reason {
   const cause = reason.cause ?? CAUSE_OF_CODE[code] ?? 'other';
   const isShown = causeOf({ cause })?.title === 'message' && suggestion !== undefined;
@@ -44,12 +48,12 @@ export function troubleOf({ code, reason, message, suggestion, command }: MtErro
   return { message: suggestion ? `${message}. ${suggestion}` : message, cause, ...(args && { args }) };
 }
 
-/** The fields of a reason, without the others of the object that has them. */
+/** Picks the fields of a reason from a larger object. */
 export function reasonIn({ message, cause = 'other', args }: Reason): Reason {
   return { message, cause, ...(args && { args }) };
 }
 
-/** The fields that accompany a sentence in an answer which has its own name for that. */
+/** Picks `cause` and `args`, for a response that carries the message under another field name. */
 export function causeIn({ cause, args }: Reason): Omit<Reason, 'message'> {
   return { ...(cause && { cause }), ...(args && { args }) };
 }
@@ -58,26 +62,26 @@ export function hasCause(reason: Omit<Reason, 'message'> | null | undefined, ...
   return causes.includes(reason?.cause as CauseName);
 }
 
-/** undefined also for a cause of a later release. */
+/** Looks up a reason in the table of causes. Returns undefined if its cause is missing or from a later release. */
 export function causeOf({ cause, code }: Omit<Reported, 'message'>): Cause<string> | undefined {
   const name = cause ?? (code && Object.hasOwn(CAUSE_OF_CODE, code) ? CAUSE_OF_CODE[code as ErrorCode] : undefined);
   return name !== undefined && Object.hasOwn(CAUSES, name) ? (CAUSES[name as CauseName] as Cause<string>) : undefined;
 }
 
-/** The suggestion of a cause that has one in the table. */
+/** Returns the table's suggestion for a reason, if there is one. */
 export function suggestionOf(reason: Reason, mt: FileCommand): Advice | undefined {
   return causeOf(reason)?.suggestion?.(reason.args ?? {}, mt);
 }
 
 export interface Explanation {
-  /** null: the text says what has happened. */
+  /** null: the text states what happened. */
   readonly title: string | null;
   readonly text: string;
   readonly severity: Severity;
   readonly remedy: Remedy | null;
 }
 
-/** In a page's words. A reason without a known cause keeps its message. */
+/** Formats a reason for a page. A reason without a known cause keeps its message. */
 export function explain(reason: Reported): Explanation {
   const { title, text, severity, remedy } = causeOf(reason) ?? (CAUSES.other as Cause<string>);
   const args = reason.args ?? {};
@@ -88,13 +92,13 @@ export function explain(reason: Reported): Explanation {
   return { title: lead + title(args, ON_PAGE), text: words, severity, remedy };
 }
 
-/** The explanation as one text. */
+/** Formats a reason for a page, as a single string. */
 export function plainText(reason: Reported): string {
   const { title, text } = explain(reason);
   return [title, text].filter(Boolean).join('. ');
 }
 
-/** What a page says of an error. A suggestion that names a command is left out, since a page has buttons instead. */
+/** Formats an error for a page. A suggestion that names a command is omitted, since a page has buttons instead. */
 export function plainWords(
   error: Reported & { readonly suggestion?: string | undefined; readonly command?: string | undefined },
 ): { message: string; advice: string | null } {

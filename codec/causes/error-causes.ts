@@ -1,4 +1,5 @@
-// The rows of the table of causes for errors. An error words itself for a terminal, with addresses and commands, so these are a page's words.
+// The causes of errors. An error has its own terminal message, with addresses and commands, so these texts are for
+// pages.
 import { type ErrorCode, withCommand } from '../errors.ts';
 import { advised, titled } from './cause.ts';
 
@@ -9,7 +10,7 @@ const LATER = 'mini-torrent will tell it as soon as it answers';
 
 // biome-ignore format: one row for each cause
 export const ERROR_CAUSES = {
-  /** The message says all that is known. */
+  /** The message has all that is known. */
   other: advised(null),
 
   // The server.
@@ -70,7 +71,10 @@ export const ERROR_CAUSES = {
   not_publisher: advised<'group' | 'file'>(null, ({ group, file }, mt) => withCommand('You can stop sharing it yourself: ', mt(`stop_share ${group}`, file))),
 };
 
-/** The cause of an error that names none. Every message with one of these codes is about the programs and their connections. */
+/**
+ * The default cause for an error code. Every message with one of these codes is about the programs and their
+ * connections.
+ */
 export const CAUSE_OF_CODE: Partial<Record<ErrorCode, keyof typeof ERROR_CAUSES>> = {
   TRACKER_UNREACHABLE: 'offline',
   NO_QUORUM: 'unavailable',

@@ -1,8 +1,12 @@
-// The refusal of stored data that a later release has written. A program finds that out before it writes anything.
+// The error for stored data that a later release has written. Programs detect such data before they write anything.
 import { type ErrorCode, MtError } from '../errors.ts';
 import { withCause } from './causes.ts';
 
-/** @param what the file or directory. @param code each program keeps the one that it was released with. */
+/**
+ * Returns the error for data of a later release.
+ * @param code each program keeps the code that it was released with.
+ * @param what the file or directory.
+ */
 export function newerData(code: ErrorCode, what: string): MtError {
   return new MtError(
     code,

@@ -30,7 +30,7 @@ const KINDS: Readonly<Record<string, WarningKind>> = {
   PASSWORD_ONLY: { title: 'The server does not require a second factor', isPolicy: true },
 };
 
-/** Also for a code of a later release. */
+/** Returns a warning's title, or a generic title for a code of a later release. */
 export function warningTitle(code: string): string {
   return Object.hasOwn(KINDS, code) ? KINDS[code]!.title : 'The server needs attention';
 }

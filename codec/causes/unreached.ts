@@ -2,11 +2,14 @@
 import type { Reason } from '../errors.ts';
 import { withCause } from './causes.ts';
 
-/** The diagnosis. The caller's sentence names the other end. */
+/** The diagnosis of a path MTU black hole. The caller's message names the other end. */
 export const LARGE_LOST = 'large packets get lost on the way, as in some VPNs';
 export const LARGE_LOST_ADVICE = 'Give the VPN a smaller MTU, at either end: 1280 passes everywhere.';
 
-/** @param userIds one for each daemon, so there may be duplicates. Not empty. */
+/**
+ * Returns the reason for a file whose holders are unreachable.
+ * @param userIds one per daemon, so there may be duplicates. Not empty.
+ */
 export function unreached(userIds: readonly string[]): Reason {
   const [user, ...others] = [...new Set(userIds)] as [string, ...string[]];
   if (others.length === 0)

@@ -1,6 +1,6 @@
-// The wire format of Raft messages between trackers: frame type `raft`, one CBOR map a message. Sender and receiver
-// are not in it: the connection says who they are. An append's entries come behind its map, so that they are encoded once for all
-// followers; they follow `prev_index` without gaps, so they carry no index:
+// The wire format of Raft messages between trackers: frame type `raft`, one CBOR map per message. The connection
+// identifies sender and receiver. An append's entries follow its map, so that they are encoded once for all followers;
+// they follow `prev_index` without gaps, so they carry no index:
 //
 //   0           2        2+H
 //   ┌───────────┬────────┬─────────────────────────────────────────────────────────────────┐
@@ -20,7 +20,7 @@ import { lenient } from '../wire/lenient.ts';
 export const RAFT_FRAME = 'raft';
 export const RAFT_FRAME_BYTES_MAX = RAFT_PAYLOAD_BYTES_MAX;
 
-/** A cluster of seven and as many learners, with a wide margin. */
+/** The longest member list: a wide margin over seven voters and as many learners. */
 const MEMBERS_MAX = 64;
 const members = v.pipe(v.array(tokenSchema), v.maxLength(MEMBERS_MAX));
 const nodeInfo = v.record(v.pipe(v.string(), v.maxLength(64)), v.union([v.string(), countSchema]));
@@ -36,9 +36,9 @@ export const snapshotMetaSchema = v.strictObject({
   membership: membershipSchema,
 });
 
-/** Indexed by a row's tag. */
+/** The kinds of log entries, indexed by a row's tag. */
 const KINDS = ['noop', 'command', 'config'] as const;
-/** Term, kind, data, and the attached manifest. */
+/** A log entry in an append. */
 export type WireEntry = readonly [
   term: number,
   kind: (typeof KINDS)[number],
@@ -123,8 +123,8 @@ export function encodeEntries(entries: readonly WireEntry[]): Uint8Array {
 }
 
 /**
- * The data of entries is a copy; manifests alias `payload`. An append that contradicts itself is refused here, because
- * the core assumes ordered terms and indexes.
+ * Decodes a Raft message. Entry data is copied; manifests alias `payload`. An inconsistent append is refused here,
+ * because the core assumes ordered terms and indexes.
  * @throws MtError PROTOCOL
  */
 export function decodeRaftMessage(payload: Uint8Array): RaftMessageWire {

@@ -1,8 +1,9 @@
-// The conversation between two trackers of a cluster. Each dials the other once: calls, Raft messages and forwarded commands go
-// out on the dialled connection, answers come back on it. Beside the calls below it carries three frames of its own:
+// The protocol between two trackers of a cluster. Each dials the other once: calls, Raft messages and forwarded
+// commands go out on the dialled connection, and responses return on it. Besides the calls below, it has three frame
+// types:
 //
 //   raft      one message of the consensus core (raft-messages.ts)
-//   propose   follower → leader: commands of one turn, each a row (byte-rows.ts) of ref, command and manifest
+//   propose   follower → leader: a batch of commands, each a row (byte-rows.ts) of ref, command and manifest
 //   proposed  leader → follower: their outcomes, [[ref, outcome, reply | reason | null] …]
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../errors.ts';
@@ -21,11 +22,14 @@ export const PROPOSE_FRAME = 'propose';
 export const PROPOSED_FRAME = 'proposed';
 /** Live sessions in one report; a tracker with more daemons sends several. */
 export const LEASES_PER_REPORT_MAX = 2_000;
-/** The limit of earlier releases. With a thousand long names added, such a report exceeded a frame. */
+/**
+ * The most sessions accepted in a report, as earlier releases send. With a thousand long names added, such a report
+ * exceeded a frame.
+ */
 const LEASES_ACCEPTED_MAX = 5_000;
-/** Rows about files in one report, so that it fits a frame; those of one daemon stay together. */
+/** The most progress rows in one report, so that it fits a frame. One daemon's rows stay together. */
 export const PROGRESS_PER_REPORT_MAX = 1_000;
-/** Each takes at most about 400 bytes. */
+/** The most daemons in one address report. Each takes at most about 400 bytes. */
 export const REACHES_PER_REPORT_MAX = 1_000;
 export const ATTACHMENTS_PER_CALL_MAX = 500;
 
@@ -35,12 +39,12 @@ const sha256Schema = v.pipe(
   v.check((hash) => hash.length === 32, '32 bytes'),
 );
 const nothing = v.strictObject({});
-/** Session, group, file, pieces. */
+/** Progress rows: [session, group, file, piece count]. */
 const progressSchema = v.array(
   v.tuple([tokenSchema, v.string(), v.string(), v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX))]),
 );
 
-/** One founder: its number, the identity of its data directory, and where the tracker file says it is. */
+/** A founding tracker: its number, the identity of its data directory, and its address in the tracker info file. */
 export const founderSchema = v.strictObject({
   number: countSchema,
   incarnation: tokenSchema,
@@ -66,7 +70,10 @@ export type RaftSnapshotHeader = v.InferOutput<typeof raftSnapshotHeaderSchema>;
 export const checkpointHeaderSchema = v.pick(raftSnapshotHeaderSchema, ['meta', 'chain', 'size']);
 export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
 
-/** [term, kind, data, SHA-256 of the manifest, size of the manifest] as in the log's table; indexes follow from the first. */
+/**
+ * A row of the log's table: [term, kind, data, manifest's SHA-256, manifest's size]. Indexes are consecutive, so they
+ * are not sent.
+ */
 export const historyRowSchema = v.strictTuple([
   countSchema,
   v.pipe(countSchema, v.maxValue(2)),
@@ -77,9 +84,9 @@ export const historyRowSchema = v.strictTuple([
 export type HistoryRow = v.InferOutput<typeof historyRowSchema>;
 
 export const channelApi = {
-  /** From the first tracker of the file: asks the receiver to confirm that it is new and agrees on the founders. */
+  /** From the first tracker of the file: checks that the receiver is new and agrees on the founders. */
   confirm_founding: { params: v.strictObject({ founders }), result: nothing },
-  /** Tells a founder that missed it that the cluster is founded. */
+  /** Notifies a founder that has missed the founding of the cluster. */
   founded: { params: v.strictObject({ cluster_id: tokenSchema, founders }), result: nothing },
   /** From the leader, possibly repeated: makes the receiver a learner of this cluster, and lists the members. */
   join: {
@@ -92,29 +99,29 @@ export const channelApi = {
 
   /** From the leader: the receiver was permanently removed from this cluster. */
   removed: { params: v.strictObject({ cluster_id: tokenSchema }), result: nothing },
-  /** To the leader, from the tracker that an administrator talks to. */
+  /** Forwards a cluster admin's action to the leader. */
   administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
 
-  /** The newest rules of the log that this tracker knows. One of version 0.1.0 has no such method: it knows rules 1. */
+  /** Returns the newest log rules that the receiver supports. Release 0.1.0 lacks this method, and supports rules 1. */
   rules: { params: nothing, result: v.strictObject({ version: countSchema }) },
   status: { params: nothing, result: v.omit(trackerRowSchema, ['reachable', 'lag']) },
-  /** Unix ms. */
+  /** Returns the receiver's time, in Unix ms. */
   clock: { params: nothing, result: v.strictObject({ now: countSchema }) },
 
-  /** Daemons that were heard since the last report, and the progress of their downloads. */
+  /** Reports the daemons that have sent a heartbeat since the last report, and the progress of their downloads. */
   report_leases: {
     params: v.strictObject({
       sessions: v.pipe(v.array(v.tuple([tokenSchema, countSchema])), v.maxLength(LEASES_ACCEPTED_MAX)),
       downloads: progressSchema,
       /** As in a heartbeat. Older trackers omit it. */
       shortfalls: v.optional(progressSchema, []),
-      /** The pace that these daemons were told (codec/tracker/pace.ts). Absent for 1. */
+      /** The heartbeat pace assigned to these daemons (codec/tracker/pace.ts). Absent for 1. */
       pace: v.optional(countSchema),
     }),
     result: nothing,
   },
 
-  /** The daemons' further addresses: changed ones, and a periodic refresh of the others. */
+  /** Reports daemons' additional addresses: when they change, and periodically otherwise. */
   report_reach: {
     params: v.strictObject({
       reaches: v.pipe(v.array(v.tuple([tokenSchema, reachSchema])), v.maxLength(REACHES_PER_REPORT_MAX)),
@@ -132,7 +139,10 @@ export const channelApi = {
     }),
   },
 
-  /** The leader's state file for a follower (log rules 4): header, bytes in order, end. A new header discards an unfinished one. */
+  /**
+   * Starts sending the leader's state file to a follower (log rules 4): header, chunks in order, end. A new header
+   * discards an unfinished transfer.
+   */
   checkpoint_begin: { params: checkpointHeaderSchema, result: nothing },
   checkpoint_chunk: {
     params: v.strictObject({ index: countSchema, offset: countSchema, data: bytes }),
@@ -144,23 +154,29 @@ export const channelApi = {
     result: v.strictObject({ is_verified: v.boolean() }),
   },
 
-  /** For a read without a leader: no durable entry after this index changes anything. */
+  /** Returns the index after which no durable entry changes the state. Used for reads without a leader. */
   last_change: { params: nothing, result: v.strictObject({ index: countSchema }) },
 
-  /** From a tracker without a state: the receiver holds its state file as it is, until the last byte is read or the caller stops reading. */
+  /**
+   * From a tracker without a state: freezes the receiver's state file until the last byte is read or the caller stops
+   * reading.
+   */
   lend_state: { params: nothing, result: checkpointHeaderSchema },
   read_state: {
     params: v.strictObject({ index: countSchema, offset: countSchema }),
     result: v.strictObject({ data: bytes }),
   },
 
-  /** The same as a checkpoint under rules 1 to 3, in the Raft snapshot format of their releases. The follower asks for the manifests. */
+  /**
+   * Starts a state transfer under log rules 1 to 3, in the Raft snapshot format of those releases. The follower
+   * requests the manifests.
+   */
   snapshot_begin: { params: raftSnapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
     result: nothing,
   },
-  /** Everything has arrived, manifests included: install it. `term` is the leader's. */
+  /** Installs the snapshot, once all of it and its manifests have arrived. `term` is the leader's. */
   snapshot_end: { params: v.strictObject({ index: countSchema, term: countSchema }), result: nothing },
   get_manifest: {
     params: v.strictObject({ hash: sha256Schema }),
@@ -175,12 +191,12 @@ export const channelApi = {
   /** From the leader: most voters had this hash at that index. A tracker with another hash must not go on with its state. */
   majority_hash: { params: v.strictObject({ index: countSchema, hash: sha256Schema }), result: nothing },
 
-  /** Log rows from `from` on, in order, to backfill missing history. Empty if they were deleted. */
+  /** Returns the log rows starting at `from`, in order, to backfill missing history. Empty if they were deleted. */
   get_history: {
     params: v.strictObject({ from: countSchema, to: countSchema }),
     result: v.strictObject({ rows: v.array(historyRowSchema) }),
   },
-  /** The manifests of these log rows, in order, as many as fit. Null for one that the receiver does not have. */
+  /** Returns the manifests of these log rows, in order, as many as fit. A manifest that the receiver lacks is null. */
   get_attachments: {
     params: v.strictObject({ indexes: v.pipe(v.array(countSchema), v.maxLength(ATTACHMENTS_PER_CALL_MAX)) }),
     result: v.strictObject({ attachments: v.array(v.nullable(bytes)) }),
@@ -212,15 +228,15 @@ export function encodeProposals(proposals: readonly ForwardedProposal[]): Uint8A
   return encodeRows(proposals.map(([number, data, attachment]) => ({ number, tag: 0, data, attachment })));
 }
 
-/** Commands are copies; manifests alias `payload`. @throws MtError PROTOCOL */
+/** Decodes a `propose` frame. Commands are copied; manifests alias `payload`. @throws MtError PROTOCOL */
 export function decodeProposals(payload: Uint8Array): ForwardedProposal[] {
   const rows = decodeRows(payload, PROPOSALS_MAX, 'forwarded commands');
   return rows.map(({ number, data, attachment }) => [number, data, attachment]);
 }
 
 /**
- * Splits outcomes into payloads of `proposed` frames within the size limit. After a pause, all pending commands are
- * answered at once.
+ * Splits outcomes into payloads of `proposed` frames within the size limit, since after a stall all pending commands
+ * complete at once.
  * @param version the other side's protocol version.
  */
 export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): Generator<Uint8Array> {
@@ -235,12 +251,12 @@ function readable(outcome: Outcome, version: number): Outcome {
   return { ...outcome, reply: { ok: false, error: MtError.fromWire(outcome.reply.error).toWire(version) } };
 }
 
-/** @throws MtError PROTOCOL */
+/** Decodes a `proposed` frame. @throws MtError PROTOCOL */
 export function decodeOutcomes(payload: Uint8Array): Outcome[] {
   return decodeCbor(payload, lenient(outcomesSchema), 'outcomes');
 }
 
-/** Largest payload of the frames beside the calls. */
+/** Returns the payload limit of the channel's own frame types, and undefined for other types. */
 export function channelPayloadMax(type: string): number | undefined {
   if (type === RAFT_FRAME) return RAFT_FRAME_BYTES_MAX;
   return type === PROPOSE_FRAME || type === PROPOSED_FRAME ? RAFT_PAYLOAD_BYTES_MAX : undefined;

@@ -22,7 +22,10 @@ export function chunkSizeOf(pieceSize: number): number {
   return Math.max(CHUNK_SIZE_MIN, pieceSize / CHUNKS_MAX);
 }
 
-/** @param pieceSize of the manifest; the last piece of a file may be shorter. */
+/**
+ * Computes and encodes a piece's chunk signatures.
+ * @param pieceSize the manifest's piece size; a file's last piece may be shorter.
+ */
 export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Array {
   const chunkSize = chunkSizeOf(pieceSize);
   const rows = Buffer.alloc(Math.ceil(bytes.length / chunkSize) * ROW_SIZE);
@@ -42,7 +45,7 @@ export interface Chunk {
   readonly checksum: number;
 }
 
-/** @returns null if the input does not fit a piece of this size. */
+/** Decodes a piece's chunk signatures. @returns null if the input does not fit a piece of this size. */
 export function decodeSignatures(input: Uint8Array, size: number, pieceSize: number): Chunk[] | null {
   const signatures = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   const chunkSize = chunkSizeOf(pieceSize);
@@ -59,7 +62,7 @@ export function decodeSignatures(input: Uint8Array, size: number, pieceSize: num
 /** Bounds a search, since a chunk's first bytes may occur in many places. */
 const HITS_MAX = 4;
 
-/** The chunk's offset in `bytes`; null if it is absent or its first bytes match too often. */
+/** Returns the chunk's offset in `bytes`; null if it is absent or its first bytes match too often. */
 export function findChunk(chunk: Chunk, bytes: Buffer): number | null {
   if (isPlain(chunk.mark)) return null;
   for (let [hit, hits] = [bytes.indexOf(chunk.mark), 0]; hit >= 0 && hits < HITS_MAX; hits++) {
@@ -69,12 +72,12 @@ export function findChunk(chunk: Chunk, bytes: Buffer): number | null {
   return null;
 }
 
-/** A run of one byte, such as zeros, matches too many places to search for. */
+/** Reports whether the bytes are all equal. Such a run, of zeros for example, matches too many places to search for. */
 export function isPlain(mark: Buffer): boolean {
   return mark.every((byte) => byte === mark[0]);
 }
 
-/** Whether the bytes match the chunk's signature. This is a guess, not a verification. */
+/** Reports whether the bytes match the chunk's signature. A match is a guess, not a verification. */
 export function isChunk(bytes: Uint8Array, { size, mark, checksum }: Chunk): boolean {
   return (
     bytes.length === size && Buffer.compare(bytes.subarray(0, mark.length), mark) === 0 && crc32(bytes) === checksum

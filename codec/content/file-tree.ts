@@ -6,11 +6,14 @@ import { MtError } from '../errors.ts';
 import { countSchema, fileNameSchema } from '../ids.ts';
 import { pagesOf } from '../pages.ts';
 
-/** `path` is as it was asked for, even if it leads through a symlink or into a bundle. `changed_at` is in Unix ms. */
+/**
+ * The fields of every node. `path` is as requested, even if it leads through a symlink or into a bundle. `changed_at`
+ * is in Unix ms.
+ */
 const common = {
   path: v.string(),
   changed_at: countSchema,
-  /** Of a file or a bundle when it was listed, if the trackers were asked for details. */
+  /** The availability of a file or bundle at the time of listing. Present if details were requested. */
   availability: v.optional(v.picklist(['online', 'offline', 'gone'])),
 };
 
@@ -20,13 +23,16 @@ export const fileNodeSchema = v.strictObject({
   kind: v.literal('file'),
   size: countSchema,
   executable: v.boolean(),
-  /** The content that has its bytes: the name to locate it by, its manifest hash in hex, and the file's position in a bundle. */
+  /**
+   * The content that holds the file's bytes: its name at the trackers, its manifest hash in hex, and the file's offset
+   * in a bundle.
+   */
   file_name: fileNameSchema,
   hash: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
   offset: countSchema,
   /** The history no longer has the version of the requested moment, and this is an older one. */
   thinned: v.boolean(),
-  /** In hex, if the trackers were asked for details. They know none of a file in a bundle. */
+  /** In hex. Present if details were requested, except for a file in a bundle, whose hash the trackers lack. */
   sha1: v.optional(v.string()),
 });
 export type FileNode = v.InferOutput<typeof fileNodeSchema>;
@@ -53,9 +59,9 @@ export interface ByteRange {
 export type ByteSink = (bytes: Uint8Array) => Promise<void>;
 
 export interface FileTree {
-  /** @param path '' for the top. @throws MtError NO_SUCH_FILE */
+  /** Returns the node at a path. @param path '' for the root. @throws MtError NO_SUCH_FILE */
   find(path: string, signal: AbortSignal): Promise<TreeNode>;
-  /** One page of a directory's children. @throws MtError NO_SUCH_FILE */
+  /** Returns one page of a directory's children. @throws MtError NO_SUCH_FILE */
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage>;
   /**
    * Sends verified bytes to the sink, in order. If access ends, it fails without waiting for the sink.
@@ -64,12 +70,12 @@ export interface FileTree {
   read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
 }
 
-/** Unlike NO_SEEDERS, waiting does not help. */
+/** Returns the error for a version that no computer holds. Unlike NO_SEEDERS, it is permanent. */
 export function contentGone(path: string): MtError {
   return new MtError('PATH_NOT_FOUND', `No computer has this version of "${path}" any more`);
 }
 
-/** Identifies a file's bytes. */
+/** Returns a tag that identifies a file's bytes. */
 export function versionTagOf({ hash, offset }: Pick<FileNode, 'hash' | 'offset'>): string {
   return `${hash}-${offset}`;
 }

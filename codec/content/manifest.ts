@@ -37,7 +37,7 @@ export function pieceSha256(manifest: Manifest, index: number): Uint8Array {
   return manifest.rows.subarray(index * ROW_SIZE + SHA1_SIZE, (index + 1) * ROW_SIZE);
 }
 
-/** Whether two manifests describe the same bytes. Their hashes may still differ, if one has a false SHA-1. */
+/** Reports whether two manifests describe the same bytes. Their hashes may still differ, if one has a false SHA-1. */
 export function describeSameBytes(a: Manifest, b: Manifest): boolean {
   if (a.size !== b.size || a.pieceSize !== b.pieceSize || a.treeSize !== b.treeSize) return false;
   for (let piece = 0; piece < a.pieceCount; piece++)
@@ -61,8 +61,8 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
 }
 
 /**
- * Reads a manifest; `sha1` and `rows` alias the input.
- * @throws MtError PROTOCOL when it is not one, or when its numbers do not fit each other.
+ * Decodes a manifest; `sha1` and `rows` alias the input.
+ * @throws MtError PROTOCOL if it is malformed or its numbers are inconsistent.
  */
 export function decodeManifest(input: Uint8Array): Manifest {
   const bytes = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
@@ -94,12 +94,12 @@ export function decodeManifest(input: Uint8Array): Manifest {
   return { ...content, treeSize };
 }
 
-/** SHA-256 of the encoded manifest: names the content. */
+/** Returns the SHA-256 of an encoded manifest, which identifies the content. */
 export function manifestHash(encoded: Uint8Array): Uint8Array {
   return hash('sha256', encoded, 'buffer');
 }
 
-/** `treeSize` of a manifest that was checked before; null for a file's. */
+/** Reads `treeSize` from an already validated manifest. Returns null for a single file's manifest. */
 export function treeSizeIn(encoded: Uint8Array): number | null {
   if (encoded[7] !== TREE_VERSION || encoded.length < TREE_HEADER_SIZE) return null;
   return new DataView(encoded.buffer, encoded.byteOffset).getUint32(HEADER_SIZE);

@@ -33,8 +33,8 @@ export interface Tree {
 }
 
 /**
- * The document of these entries, in any order; every directory between the root and an entry must be among them.
- * @throws MtError TOO_LARGE beyond the limits, INVALID_NAME for a name that cannot be shared or that two entries have.
+ * Encodes entries, given in any order, as a tree document. Every ancestor directory of an entry must be among them.
+ * @throws MtError TOO_LARGE beyond the limits, INVALID_NAME for a duplicate name or one that cannot be shared.
  */
 export function encodeTree(entries: readonly TreeEntry[]): Uint8Array {
   if (entries.length > TREE_ENTRIES_MAX) {

@@ -1,5 +1,5 @@
-// What the gateway and `mt server` both know of `--domain`: its value, the question about the terms, and the files that it leaves in the
-// gateway's data directory.
+// The parts of `--domain` that the gateway and `mt server` share: parsing its value, the prompt for the terms of
+// service, and the certificate files in the gateway's data directory.
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -17,9 +17,12 @@ export const CERTIFICATE_FILES = {
   issued: 'acme-certificate.pem',
   status: 'acme.json',
 } as const;
-/** What a backup needs of the gateway. Each may be missing. */
+/** The gateway's files that a backup includes. Each may be missing. */
 export const GATEWAY_CERTIFICATE_FILES: readonly string[] = Object.values(CERTIFICATE_FILES);
-/** Asks the gateway for a new certificate now. The gateway deletes the file once it has one. New content asks for another attempt. */
+/**
+ * The file that requests an immediate renewal. The gateway deletes it after renewing. Changing its content requests
+ * another attempt.
+ */
 export const RENEWAL_REQUEST_FILE = 'acme-renew';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
@@ -33,16 +36,19 @@ const statusSchema = v.object({
   /** Why the last attempt failed, and what to check. */
   problem: v.nullable(v.string()),
   retry_at: v.nullable(unixMs),
-  /** When the recent orders that led to no certificate were made. */
+  /** The times of recent orders that produced no certificate. */
   failed_orders: v.array(unixMs),
-  /** The CA has asked for no request before this time. */
+  /** The time before which the CA accepts no further request. */
   paused_until: v.nullable(unixMs),
-  /** The content of the last request for a renewal that `problem` and `valid_until` answer. */
+  /** The content of the last renewal request, whose outcome `problem` and `valid_until` describe. */
   answered_request: v.optional(v.string()),
 });
 export type CertificateStatus = v.InferOutput<typeof statusSchema>;
 
-/** @returns null if the gateway has never run with `--domain`, or the file is damaged. */
+/**
+ * Reads the gateway's certificate status.
+ * @returns null if the gateway has never run with `--domain`, or the file is damaged.
+ */
 export function readCertificateStatus(gatewayDataDir: string): CertificateStatus | null {
   try {
     return v.parse(statusSchema, JSON.parse(readFileSync(join(gatewayDataDir, CERTIFICATE_FILES.status), 'utf8')));
@@ -51,7 +57,11 @@ export function readCertificateStatus(gatewayDataDir: string): CertificateStatus
   }
 }
 
-/** Takes a name or an address. @returns the name in lower-case ASCII (IDNA), without a final dot. @throws MtError INVALID_ARGUMENT */
+/**
+ * Parses a domain, given as a name or a URL.
+ * @returns the name in lower-case ASCII (IDNA), without a final dot.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function parseDomain(option: string, text: string): string {
   const refuse = (what: string, advice = `For example: ${option} files.example.org`) =>
     new MtError('INVALID_ARGUMENT', `${option} takes ${what}, not "${printable(text)}"`, advice);
@@ -71,7 +81,7 @@ export function parseDomain(option: string, text: string): string {
   return name;
 }
 
-/** @param directory null for the default. */
+/** Returns the prompt for the CA's terms of service. @param directory the ACME directory; null for the default. */
 export function termsQuestion(directory: string | null): string {
   const terms =
     directory === null || directory === ACME_DIRECTORY_DEFAULT

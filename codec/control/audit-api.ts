@@ -2,6 +2,6 @@
 import * as v from 'valibot';
 import { auditEventEntries } from '../tracker/audit-rpc.ts';
 
-/** `computer`: the id of the computer, browser or app password that `by` used. */
+/** An audit event. `computer` is the id of the computer, browser or app password that `by` used. */
 export const auditEventSchema = v.strictObject({ ...auditEventEntries, computer: v.nullable(v.string()) });
 export type AuditEvent = v.InferOutput<typeof auditEventSchema>;

@@ -25,12 +25,12 @@ const entryRowSchema = v.strictObject({
   /** The problem, or the ignore rule. */
   note: v.nullable(v.string()),
   ...causeEntries,
-  /** Absolute. null: it is not on this computer. */
+  /** The absolute path; null if the entry is not on this computer. */
   local_path: v.nullable(v.string()),
 });
 export type EntryRow = v.InferOutput<typeof entryRowSchema>;
 
-/** One deletion: a file, or the files that went with a directory between the times `since` and `at` (Unix ms). */
+/** One deletion: a file, or the files that were deleted with a directory between `since` and `at` (Unix ms). */
 const deletionEntries = { path: pathTextSchema, since: countSchema, at: countSchema };
 const trashRowSchema = v.strictObject({
   ...deletionEntries,
@@ -48,7 +48,10 @@ const ofEntry = { ...groupFields, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
 
 export const browseApi = {
-  /** One sorted page. `is_offline`: no tracker answered, so it comes from the synced folder alone. */
+  /**
+   * Returns one sorted page of entries. `is_offline`: no tracker responded, so the page comes from the synced folder
+   * alone.
+   */
   list_entries: read(
     { ...groupFields, ...entryQueryEntries },
     v.strictObject({
@@ -58,29 +61,34 @@ export const browseApi = {
       is_offline: v.boolean(),
     }),
   ),
-  /** These five change the two-way folder on the disk, which then publishes the change. */
+  /** This method and the next four change the two-way folder on the disk, which then publishes the change. */
   make_directory: change(ofEntry),
   move_entry: change({ ...ofEntry, to: pathTextSchema }),
   /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
   add_entry: change({ ...ofEntry, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
   /** Moves `source` over a small file, unless the disk or the group has another version than the one with this SHA-1. */
   replace_entry: change({ ...ofEntry, source: pathSchema, expect_sha1: sha1TextSchema }),
-  /** `path` is the conflict copy. The loser is archived. `both` gives the copy an ordinary name. */
+  /**
+   * Resolves the conflict whose copy is `path`. The losing file is archived; `both` gives the copy an ordinary name.
+   */
   resolve_conflict: change({ ...ofEntry, keep: v.picklist(['copy', 'original', 'both']) }, placed),
-  /** Needs a two-way folder unless it is a file. `kept`: entries in a directory that do not sync, and so stay on the disk. */
+  /**
+   * Deletes an entry. Anything but a file needs a two-way folder. `kept`: the entries in a directory that do not sync,
+   * and so stay on the disk.
+   */
   delete_entry: change(ofEntry, v.strictObject({ kept: countSchema })),
-  /** Newest first. `total` also counts the rows beyond `limit`. */
+  /** Lists deletions, newest first. `total` also counts the rows beyond `limit`. */
   list_trash: read(
     { ...groupFields, limit: countSchema },
     v.strictObject({ rows: v.array(trashRowSchema), total: countSchema }),
   ),
   restore_deleted: change({ ...groupFields, ...deletionEntries }, v.strictObject({ restored: countSchema })),
-  /** The first page of the matches in all of the user's groups, by name. */
+  /** Searches all of the user's groups by name, and returns the first page of matches. */
   search_groups: read(
     { text: pathTextSchema },
     v.strictObject({ entries: v.array(foundEntrySchema), total: countSchema }),
   ),
-  /** These three need trackers of protocol 8 (codec/tracker/activity-rpc.ts). */
+  /** This method and the next two need trackers of protocol 8 (codec/tracker/activity-rpc.ts). */
   list_recent: read({}, recentSchema),
   list_activity: read(activityQueryEntries, activityPageSchema),
   undo_change: change(

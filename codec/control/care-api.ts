@@ -15,7 +15,7 @@ export const careApi = {
     ...read(fileFields, v.strictObject({ ...fileFields, pieces: countSchema, damaged_pieces: countSchema })),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
-  /** The state of the background scrub. `start` makes all shares due now. */
+  /** Returns the state of the background scrub. `start` makes all shares due now. */
   scrub_status: read(
     { start: v.boolean() },
     v.strictObject({
@@ -56,7 +56,7 @@ export const careApi = {
       subdirectories: v.optional(v.nullable(countSchema)),
     }),
   ),
-  /** `null`: for every group. */
+  /** Stops watching a directory. A null `group_id` means every group. */
   unwatch: change(
     { path: pathSchema, group_id: v.nullable(idSchema) },
     v.strictObject({ path: v.string(), group_ids: v.array(idSchema) }),

@@ -14,34 +14,34 @@ export const COMPUTER_ID_LENGTH = 12;
 export const computerRowSchema = v.strictObject({
   computer_id: v.string(),
   user_id: idSchema,
-  /** Its host name; '' for a daemon of an older release that has no folder. */
+  /** The host name; '' for a daemon of an older release that has no folder. */
   name: v.string(),
   online: v.boolean(),
   /** Unix ms. */
   last_seen: countSchema,
-  /** As it last reported about its folder of the group; null without a group or a folder. */
+  /** The last reported status of the computer's folder of the group; null without a group or a folder. */
   status: v.nullable(v.picklist(['up_to_date', 'syncing', 'attention', 'paused', 'held', 'missing'])),
   logged_in: v.boolean(),
   this_computer: v.boolean(),
-  /** It is no computer, but an app password. `last_seen` is then 0 before its first use. */
+  /** Present if the row is an app password. `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
-  /** null if the trackers are too old to tell. A daemon before 0.7.0 leaves both out. */
+  /** null if the trackers are too old to report it. A daemon before 0.7.0 omits this field and the next. */
   kind: v.optional(v.nullable(computerKindSchema)),
-  /** Its release; null up to 0.6.0, and for anything that is no daemon. */
+  /** The daemon's release; null up to 0.6.0, and for a row that is not a daemon. */
   version: v.optional(v.nullable(v.string())),
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 
 const ofComputer = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
 const onlyCopies = v.array(onlyCopySchema);
-/** From a gateway, which names only the first of `only_copies`: how many more there are. */
+/** The number of rows omitted from `only_copies`. A gateway lists only the first rows. */
 export const unnamed = v.optional(countSchema);
 
-/** `path`: absent if the links could not be listed afterwards. */
+/** A link that a retirement has suspended. `path` is absent if the links could not be listed afterwards. */
 const suspendedLinkSchema = v.strictObject({ group_id: idSchema, link_id: linkIdSchema, path: v.optional(v.string()) });
 export type SuspendedLink = v.InferOutput<typeof suspendedLinkSchema>;
-/** What else a retirement has stopped. */
+/** The links and app passwords that a retirement has suspended or revoked. */
 const stopped = {
   suspended_links: v.optional(v.array(suspendedLinkSchema)),
   ended_app_passwords: v.optional(countSchema),
@@ -49,19 +49,28 @@ const stopped = {
 
 export const computerApi = {
   list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
-  /** What `forget_computer` would leave without a copy. */
+  /** Lists the files that `forget_computer` would leave without a copy. */
   list_only_copies: read(ofComputer, v.strictObject({ only_copies: onlyCopies, unnamed })),
-  /** The user's own computer is retired from every group and logged out, and another member's from this group. */
+  /**
+   * Retires a computer. The user's own is retired from every group and logged out; another member's is retired from
+   * this group.
+   */
   forget_computer: change(
     ofComputer,
     v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn }),
   ),
-  /** Without `only_copies`, the trackers or this daemon are of a release that does not retire the computer. */
+  /**
+   * Revokes a session and retires its computer. `only_copies` is absent if the trackers or this daemon are too old to
+   * retire it.
+   */
   revoke_session: change({ session: tokenSchema }, v.strictObject({ only_copies: v.optional(onlyCopies), ...stopped })),
 };
 
 export const appPasswordApi = {
-  /** The password appears in this answer only. `url`: of its directory, for a WebDAV app. An empty `name` gets a default. */
+  /**
+   * Creates an app password, which appears only in this response. `url` is its directory's WebDAV URL. An empty `name`
+   * gets a default.
+   */
   create_app_password: change(
     newAppPasswordEntries,
     v.strictObject({

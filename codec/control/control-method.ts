@@ -1,11 +1,11 @@
-// Helpers that declare the methods of the control API (control-api.ts, care-api.ts).
+// Helpers that declare the methods of the control API.
 import { isAbsolute } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 import { PATH_LENGTH_MAX } from '../limits.ts';
 import { nothing } from '../tracker/logged-commands.ts';
 
-/** Absolute. */
+/** An absolute path. */
 export const pathSchema = v.pipe(
   v.string(),
   v.check((path) => isAbsolute(path), 'an absolute path'),
@@ -14,10 +14,10 @@ export const pathSchema = v.pipe(
 );
 /** How long the daemon may wait for a quorum, in ms; absent: its default of 10 s. */
 export const wait = { timeout_ms: v.optional(countSchema) };
-/** Bytes a second; 0 = no limit. */
+/** A rate limit in bytes per second; 0 for none. */
 export const rate = countSchema;
 
-/** Declares a mutating method. If its answer is lost, the outcome is unknown. */
+/** Declares a mutating method. If its response is lost, the outcome is unknown. */
 export function change<const E extends v.ObjectEntries, R extends v.GenericSchema = typeof nothing>(
   entries: E,
   result?: R,

@@ -8,7 +8,7 @@ import { type Columns, columnsSchema, type Row, toColumns, toRows } from '../wir
 import { browseApi } from './browse-api.ts';
 import { read } from './control-method.ts';
 
-/** For directories only, so that a plain file's row keeps its original shape. */
+/** The fields that only a directory's row has, so that a plain file's row keeps its original shape. */
 export const ofKind = {
   /** `directory`, or a kind that a newer daemon has added. */
   kind: v.optional(v.pipe(v.string(), v.maxLength(32))),
@@ -56,8 +56,8 @@ export function filesIn(page: FilesPage): Row<typeof listedRow>[] {
 export const versionMethods = {
   ...browseApi,
   /**
-   * With `in_pages`, the files are streamed as events in columns, so that both sides work on a long list at once. The
-   * result has the remainder.
+   * Lists a group's files. With `in_pages`, they are streamed as columnar events, so that both sides process a long
+   * list concurrently. The result has the remainder.
    */
   list_files: {
     ...read(
@@ -88,7 +88,7 @@ export const versionMethods = {
       ),
     }),
   ),
-  /** `after`: the `cursor` of an earlier answer, or as in file-reads.ts. */
+  /** Lists the events of a group or a file. `after` is the `cursor` of an earlier response, or as in file-reads.ts. */
   history: read(
     {
       ...groupFields,
@@ -105,7 +105,7 @@ export const versionMethods = {
         }),
       ),
       cursor: v.nullable(v.string()),
-      /** The answer is full, and further events follow `cursor`. */
+      /** The response is full, and further events follow `cursor`. */
       more: v.optional(v.literal(true)),
       history_since: historySinceSchema,
     }),

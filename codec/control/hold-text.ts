@@ -1,7 +1,7 @@
 // Describes the changes that a folder's guard holds back, for the daemon's errors and for `mt`.
 import type { Hold } from './folder-api.ts';
 
-/** `254 deleted, 3 overwritten, 1 new or renamed` */
+/** Formats a hold's counts: `254 deleted, 3 overwritten, 1 new or renamed`. */
 export function heldChanges({ deleted, overwritten, added }: Hold): string {
   const counts = Object.entries({ deleted, overwritten, 'new or renamed': added }).filter(([, count]) => count > 0);
   return counts.map(([what, count]) => `${count} ${what}`).join(', ') || 'no files';

@@ -4,14 +4,14 @@ import type { Stored } from '../tracker/store-api.ts';
 export interface InventoryGroup {
   readonly kind: 'group';
   readonly group_id: string;
-  /** A later group of the same name has another one. */
+  /** Distinguishes the group from a later group of the same name. */
   readonly number: number;
   readonly revision: number;
   /** Unix ms. */
   readonly created_at: number;
   /** Only for a team group. */
   readonly stored?: Stored;
-  /** Also true while the store is logged out. */
+  /** Whether the store is a member of the group, even if it is logged out. */
   readonly has_seat: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface InventoryEntry {
   readonly path: string;
   /** False for an earlier version, and for a file in the Trash. */
   readonly current: boolean;
-  /** Of a bundle, it includes the `tree_size` bytes of the tree document. */
+  /** In bytes. A bundle's size includes the `tree_size` bytes of its tree document. */
   readonly size: number;
   readonly tree_size: number;
   readonly piece_size: number;
@@ -31,7 +31,10 @@ export interface InventoryEntry {
   readonly executable: boolean;
   /** Unix ms. */
   readonly mtime: number | null;
-  /** How many computers had all of it, and whether the server's daemon, and its store, were among them. */
+  /**
+   * The number of computers with a complete copy. `held` and `in_store`: the server's daemon, and its store, are among
+   * them.
+   */
   readonly copies: number;
   readonly held: boolean;
   readonly in_store: boolean;

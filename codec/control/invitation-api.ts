@@ -1,4 +1,4 @@
-// What `invite` and `operator_invite` take and answer. Part of control-api.ts.
+// The parameters and result of `invite` and `operator_invite`. Part of control-api.ts.
 import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, idSchema } from '../ids.ts';
@@ -17,7 +17,7 @@ export const invitationEntries = {
 
 export const madeInvitationSchema = v.strictObject({
   code: v.string(),
-  /** The gateway's page with the code; null without a gateway. A daemon before 0.5.0 leaves it out. */
+  /** The invitation's URL at the gateway; null without a gateway. A daemon before 0.5.0 omits it. */
   url: v.optional(v.nullable(v.string())),
   invitation_id: invitationIdSchema,
   ...ofGroups,
@@ -25,6 +25,6 @@ export const madeInvitationSchema = v.strictObject({
   expires_at: countSchema,
   /** The trackers are reachable only from this computer, so the code works only here. */
   here_only: v.optional(v.boolean()),
-  /** The addresses in the code that others would dial, when none of them answers this daemon. */
+  /** The addresses in the code that others would dial, if this daemon reaches none of them. */
   unanswered: v.optional(v.array(v.string())),
 });

@@ -6,7 +6,6 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
 import { ofEnded } from './folder-api.ts';
 
-/** A keeper's options. */
 const how = {
   /** The quota in bytes, or null for no limit. */
   room: v.nullable(countSchema),
@@ -17,7 +16,7 @@ const how = {
 };
 
 export const keepApi = {
-  /** Repeating it changes the directory or the options. */
+  /** Makes this daemon a keeper of the group. Repeating it changes the directory or the options. */
   keep: change(
     { ...groupFields, path: pathSchema, ...how },
     v.strictObject({ ...groupFields, directory: v.string(), ...how, new_keep: v.boolean(), ...ofEnded }),

@@ -6,11 +6,17 @@ import { groupFields, removedEntries } from '../tracker/logged-commands.ts';
 import { unnamed } from './computer-api.ts';
 import { change, read } from './control-method.ts';
 
-/** The current files that only the leaving computers have. null: the trackers could not tell. A daemon before 0.5.0 leaves it out. */
+/**
+ * The current files that only the leaving computers have. null: the trackers could not determine them. A daemon before
+ * 0.5.0 omits the field.
+ */
 const named = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed };
 
 export const leavingApi = {
-  /** What the methods below would name now. `user_id`: for all computers of that member; null: for this computer. */
+  /**
+   * Previews the `only_copies` of the methods below. `user_id`: for all computers of that member; null: for this
+   * computer.
+   */
   list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(named)),
   remove_member: change({ ...groupFields, user_id: idSchema }, v.strictObject({ ...named, ...removedEntries })),
   leave_group: change(groupFields, v.strictObject(named)),

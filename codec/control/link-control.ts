@@ -9,7 +9,7 @@ import { change, read } from './control-method.ts';
 const disclosureEntries = {
   files: countSchema,
   size: countSchema,
-  /** Files with a hidden or ignored name, or below one. */
+  /** Files with a hidden or ignored name, or in such a directory. */
   hidden: v.array(pathTextSchema),
   hidden_count: countSchema,
   /** Files of a fixed link that neither a keeper nor this computer's archive has, so that an edit may take them out of the link. */
@@ -31,8 +31,9 @@ const madeLinkSchema = v.strictObject({
   reach: v.optional(v.picklist(['public', 'private'])),
   /** The first paths whose changes on this computer the link does not show. Absent if there are none. */
   unpublished: v.optional(v.array(pathTextSchema)),
-  // The following need a daemon and trackers of protocol 6, and are also absent if the trackers failed after the link was made.
-  /** The address of the present version; null for an upload link. */
+  // The remaining fields need a daemon and trackers of protocol 6. They are also absent if the trackers failed after
+  // the link was created.
+  /** The URL of the current version; null for an upload link. */
   file_url: v.optional(v.nullable(v.string())),
   ...v.partial(disclosureSchema).entries,
 });
@@ -43,16 +44,24 @@ export type IgnoredUpload = v.InferOutput<typeof ignoredUploadSchema>;
 export const IGNORED_UPLOADS_MAX = 50;
 
 export const linkControl = {
-  /** The daemon draws the secret, which appears in this answer only. It may publish and copy files first, so the call has no deadline. */
+  /**
+   * Creates a link. The daemon generates the secret, which appears only in this response. It may publish and copy files
+   * first, so the call has no deadline.
+   */
   create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, madeLinkSchema),
-  /** `check`: also look for the files of fixed links that no computer has. `thorough`: beyond a link's first entries, which takes longer. */
+  /**
+   * Lists a group's links. `check` also finds the files of fixed links that no computer has; `thorough` checks beyond a
+   * link's first entries, which takes longer.
+   */
   list_links: read(
     { group_id: idSchema, check: v.optional(v.picklist(['quick', 'thorough'])) },
     v.strictObject(linkListEntries),
   ),
-  /** The first of the files that only a gateway has, and that this computer's folder or the group's rules ignore. */
+  /** Lists the first files that only a gateway has, and that this computer's folder or the group's rules ignore. */
   list_ignored_uploads: read({ group_id: idSchema }, v.strictObject({ uploads: v.array(ignoredUploadSchema) })),
-  /** What a suspended link would show. `entry`: for `resume_link`; null if nothing is at its path. */
+  /**
+   * Returns what a suspended link would disclose. `entry` is for `resume_link`; null if nothing is at the link's path.
+   */
   preview_link: read(
     { group_id: idSchema, link_id: linkIdSchema },
     v.strictObject({ entry: v.nullable(countSchema), is_directory: v.boolean(), ...disclosureEntries }),

@@ -27,31 +27,36 @@ import { change, read } from './control-method.ts';
 import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
 
 const ofUser = { user_id: idSchema };
-/** Goes ahead although a group ends, files are lost, or the server's personal daemon is logged out. */
+/** Proceed even if a group is deleted, files are lost, or the server's personal daemon is logged out. */
 const yes = v.optional(v.boolean());
-/** `dry_run` gives the same answer, and changes nothing. */
+/** `dry_run` returns the same result, and changes nothing. */
 const planned = { yes, dry_run: v.optional(v.boolean()) };
-/** `url`: the gateway's page with the code; null without a gateway. */
+/** A login code, and its URL at the gateway. `url` is null without a gateway. */
 const ofLoginCode = { login_code: v.string(), url: v.nullable(v.string()) };
-/** Present if the account is protected and has no app. */
+/** A login code that is present if the account needs a second factor and has no authenticator app. */
 const ofNeededCode = v.partial(v.strictObject(ofLoginCode)).entries;
 
-/** One page: pass `next` as `after` until it is null. */
+/** Declares a paginated method: callers pass `next` as `after` until it is null. */
 function page<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(entries: E, rows: R) {
   const cursor = v.nullable(v.pipe(v.string(), v.maxLength(256)));
   return read({ after: cursor, ...entries }, v.strictObject({ ...rows, next: cursor }));
 }
 
-/** A method with `otp` needs a code from the last ten minutes, and answers SECOND_FACTOR_NEEDED without one. */
+/**
+ * The operator's methods. Those with `otp` need a code from the last ten minutes, and otherwise fail with
+ * SECOND_FACTOR_NEEDED.
+ */
 export const operatorApi = {
   operator_role: read({}, roleSchema),
-  /** It needs only the role. `server` is null without `mt server`. */
+  /**
+   * Returns the cluster's status and the server's health. It needs only the role. `server` is null without `mt server`.
+   */
   operator_status: read({}, v.strictObject({ ...trackerStatusSchema.entries, server: v.nullable(healthSchema) })),
   operator_people: page(ofPart, { people: v.array(personSchema) }),
   operator_groups: page(ofPart, { groups: v.array(groupRowSchema) }),
   operator_computers: page({ user_id: v.nullable(idSchema) }, { computers: v.array(computerRowSchema) }),
   operator_links: page({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
-  /** `head`: `INDEX:HASH` of the log. A page may be short although more follow. */
+  /** Lists the audit trail. `head` is the log's `INDEX:HASH`. A page may be short although more follow. */
   operator_audit: page(auditFilterEntries, { events: v.array(auditEventSchema), head: v.string() }),
 
   operator_suspend: change({ ...ofUser, ...planned }, suspensionPlanSchema),
@@ -60,10 +65,10 @@ export const operatorApi = {
     forgettingPlanSchema,
   ),
   operator_revoke_link: change({ link_id: linkIdSchema }),
-  /** It needs a code only if files are lost. */
+  /** Removes a member from a group. It needs a code only if files would be lost. */
   operator_remove_member: change({ group_id: idSchema, ...ofUser, ...planned, ...withOtp }, leavingPlanSchema),
 
-  /** With `role`, it also changes a member's. */
+  /** Adds a user to a group. With `role`, it also changes an existing member's role. */
   operator_add_member: change(
     { group_id: idSchema, ...ofUser, role: v.optional(grantedRoleSchema), ...withOtp },
     v.strictObject({ group_id: idSchema, ...ofUser, role: grantedRoleSchema }),
@@ -75,7 +80,7 @@ export const operatorApi = {
   ),
   operator_resume: change({ ...ofUser, ...withOtp }, v.strictObject({ ...ofUser, ...ofNeededCode })),
   operator_remove: change({ ...ofUser, successor: v.nullable(idSchema), ...planned, ...withOtp }, removalPlanSchema),
-  /** Without `password`, it draws one and returns it. */
+  /** Resets a password. Without `password`, it generates one and returns it. */
   operator_reset_password: change(
     { ...ofUser, password: v.optional(passwordSchema), yes, ...withOtp },
     v.strictObject({ ...ofUser, password: v.optional(v.string()), ...ofNeededCode, ...resetEntries }),

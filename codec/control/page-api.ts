@@ -1,4 +1,4 @@
-// What the page and a gateway say to each other, beside the control methods that both of the page's servers answer.
+// The messages between the page and a gateway, besides the control methods that both of the page's servers handle.
 
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
@@ -9,7 +9,7 @@ import type { DownloadRow } from './control-api.ts';
 const codeSchema = v.pipe(v.string(), v.maxLength(4_096));
 export const pageInvitationSchema = v.strictObject({ code: codeSchema });
 
-/** `code`: an invitation, which creates the account unless it exists, or a login code. */
+/** A login request. `code` is a login code, or an invitation, which creates the account unless it exists. */
 export const pageLoginSchema = v.strictObject({
   user_id: v.pipe(v.string(), v.maxLength(200)),
   password: passwordSchema,
@@ -26,10 +26,13 @@ export interface PageSession {
   readonly downloads: readonly DownloadRow[];
 }
 
-/** Asked before a download, because browsers do not say why one failed. */
+/** The result of a download's preflight check, which is needed because browsers do not report why a download failed. */
 export interface DownloadCheck {
   readonly url: string;
-  /** The files of a directory that no computer can supply now, the first of them, and the address of an archive without them. */
+  /**
+   * The files of a directory that no computer can supply now: their count, the first paths, and the URL of an archive
+   * without them.
+   */
   readonly missing?: {
     readonly count: number;
     readonly paths: readonly string[];
@@ -39,8 +42,8 @@ export interface DownloadCheck {
 }
 
 /**
- * Asked before an upload, because browsers do not show an answer that comes while they are still sending. `as_of`: from the answer for
- * the first file of a batch, so that the later ones follow if their directory moves.
+ * An upload's preflight check, which is needed because browsers hide a response that arrives while they are still
+ * sending. `as_of` comes from the check of a batch's first file, so that later files follow if their directory moves.
  */
 export const uploadCheckSchema = v.strictObject({
   group_id: idSchema,
@@ -50,14 +53,14 @@ export const uploadCheckSchema = v.strictObject({
 });
 
 export interface UploadCheck {
-  /** Where the file belongs at the revision `as_of`, which trackers before protocol 6 do not name. */
+  /** The file's path at the revision `as_of`, which trackers before protocol 6 do not report. */
   readonly path: string;
   readonly as_of: number | null;
   /** The rule that ignores the path, which then cannot be uploaded. */
   readonly ignored: string | null;
-  /** What has the name. An upload that names this `revision` replaces it. */
+  /** The entry that already has this name. An upload that passes its `revision` replaces it. */
   readonly existing: {
-    /** It may differ in case, and then cannot be replaced. */
+    /** May differ in case from the upload's path; the entry then cannot be replaced. */
     readonly path: string;
     readonly is_file: boolean;
     readonly revision: number;
@@ -76,9 +79,9 @@ export type PackageOffer = { readonly title: string; readonly instructions: stri
 
 export interface PackageOffers {
   readonly version: string | null;
-  /** For the system that the browser names. */
+  /** The package for the operating system that the browser reports. */
   readonly own: PackageOffer | null;
   readonly others: readonly PackageOffer[];
-  /** Why there is none for that system. */
+  /** Why there is no package for that system. */
   readonly problem: { readonly text: string; readonly for_operator: string | null } | null;
 }

@@ -5,8 +5,8 @@ import { read } from './control-method.ts';
 
 export const peopleControl = {
   list_own_groups: read({}, v.strictObject({ groups: v.array(ownGroupSchema) })),
-  /** The user and the members of the user's groups: the first 1,000 by id. */
+  /** Lists the user and the members of the user's groups: the first 1,000 by id. */
   list_colleagues: read({}, v.strictObject({ colleagues: v.array(colleagueSchema) })),
-  /** The server's needs no login. */
+  /** Returns a display name. Reading the server's name needs no login. */
   find_display_name: read({ of: namedSchema }, v.strictObject(ofDisplayName)),
 };

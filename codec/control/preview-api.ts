@@ -1,4 +1,4 @@
-// The control API that shows the effect of a command before it is given. Nothing here changes anything.
+// The control API that previews the effect of commands. All methods are read-only.
 import * as v from 'valibot';
 import { countSchema, idSchema } from '../ids.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
@@ -9,7 +9,7 @@ const firstSyncSchema = v.strictObject({
   /** The files that no rule ignores, and their bytes. */
   files: countSchema,
   size: countSchema,
-  /** False: there are more, which were not counted. */
+  /** False if further files were not counted. */
   is_complete: v.boolean(),
   /** The group's members besides the user. */
   others: countSchema,
@@ -18,7 +18,7 @@ const firstSyncSchema = v.strictObject({
 });
 export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
 
-/** A file, or a renamed directory. Both paths of a directory end in `/`. */
+/** An example for a finding: a file, or a renamed directory. Both paths of a directory end in `/`. */
 const exampleSchema = v.strictObject({ path: v.string(), group_path: v.optional(v.string()), files: countSchema });
 export type Example = v.InferOutput<typeof exampleSchema>;
 
@@ -29,7 +29,7 @@ const findingSchema = v.strictObject({
   outcome: v.picklist(['none', 'publish', 'follow', 'withhold', 'unknown']),
   files: countSchema,
   size: countSchema,
-  /** Some of them. */
+  /** A sample of these files. */
   paths: v.array(exampleSchema),
 });
 export type Finding = v.InferOutput<typeof findingSchema>;
@@ -46,37 +46,41 @@ const comparisonSchema = v.strictObject({
 export type Comparison = v.InferOutput<typeof comparisonSchema>;
 
 export const previewApi = {
-  /** How the directory's files compare with the group's. Without `whole`, it stops at as many files as `preview_sync`. */
+  /** Compares a directory's files with the group's. Without `whole`, it has the same file limit as `preview_sync`. */
   compare_directory: {
     ...read({ ...groupFields, path: pathSchema, whole: v.optional(v.boolean()) }, comparisonSchema),
     event: v.strictObject({ files_done: countSchema, files: countSchema }),
   },
-  /** The files that `sync` would take from this directory. null: it is the group's two-way folder already, here or before a move. */
+  /**
+   * Counts the files that `sync` would take from this directory. null: it is already the group's two-way folder,
+   * possibly moved.
+   */
   preview_sync: read(
     {
       ...groupFields,
       path: pathSchema,
-      /** Also in the folder's own place, if its marker is not there. */
+      /** Also count at the folder's own path, if the marker is missing there. */
       anyway: v.optional(v.boolean()),
     },
     v.strictObject({ first: v.nullable(firstSyncSchema) }),
   ),
   /**
-   * A .gitignore above a folder's top that would cover the synced file `path`, while .gitignore files count as rules.
-   * The parameter `path` is a directory that is about to be synced; null stands for the group's folders here.
+   * Finds a .gitignore above a folder's root that would cover the synced file `found.path`, while .gitignore files
+   * count as rules. The parameter `path` is a directory that is about to be synced; null means the group's local
+   * folders.
    */
   preview_outer_gitignore: read(
     { ...groupFields, path: v.nullable(pathSchema) },
     v.strictObject({ found: v.nullable(v.strictObject({ file: v.string(), path: v.string() })) }),
   ),
-  /** The archive's contents, and the limit that `default` stands for: null if the disk does not tell its size. */
+  /** Returns the archive's size, and its default limit, which is null if the disk's size is unknown. */
   preview_archive: read(
     groupFields,
     v.strictObject({ files: countSchema, size: countSchema, default_limit: v.nullable(countSchema) }),
   ),
   /**
-   * How many paths each ignore rule matches, in the folders here or else in the group. A leading `!` is disregarded.
-   * null: none so far, but there are too many paths to try them all.
+   * Counts the paths that each ignore rule matches, in the local folders or else in the group. A leading `!` is
+   * disregarded. null: no match so far, but there are too many paths to try them all.
    */
   count_matches: read(
     { ...groupFields, patterns: ignoreRulesSchema },

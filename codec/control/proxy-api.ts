@@ -6,7 +6,7 @@ import { change, read } from './control-method.ts';
 const text = v.pipe(v.string(), v.maxLength(PASSWORD_BYTES_MAX));
 
 const proxySchema = v.strictObject({
-  /** Its origin; null if there is none, or if it cannot be used. */
+  /** The proxy's origin; null if there is none, or if it cannot be used. */
   proxy: v.nullable(v.string()),
   user: v.nullable(v.string()),
   /** Why the setting cannot be used. */
@@ -21,6 +21,9 @@ export const proxyApi = {
   show_proxy: read({}, proxySchema),
   /** An empty address removes the proxy. */
   set_proxy: change({ address: text, login: v.nullable(v.strictObject({ user: text, password: text })) }, proxySchema),
-  /** With the password, for this user's other programs that ask the server. */
+  /**
+   * Returns the proxy's environment variables, with the password, for this user's other programs that contact the
+   * server.
+   */
   proxy_variables: read({}, variablesSchema),
 };

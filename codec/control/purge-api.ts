@@ -15,7 +15,7 @@ const purgedSchema = v.strictObject({
   bundles: v.array(v.string()),
   /** Computers that sync or keep the group and are offline, paused or missing their folder. They delete their copies later. */
   waiting: computers,
-  /** Those whose daemon is of a release that does not purge. */
+  /** Computers whose daemon is too old to purge. */
   older: computers,
 });
 export type Purged = v.InferOutput<typeof purgedSchema>;

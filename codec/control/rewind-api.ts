@@ -11,11 +11,11 @@ import { change, pathSchema, read } from './control-method.ts';
 const pathsSchema = v.array(v.string());
 
 const rewoundSchema = v.strictObject({
-  /** The revision that the moment means, and the tree's revision before the rewind. */
+  /** The revision that the requested moment resolves to, and the tree's revision before the rewind. */
   revision: countSchema,
   undo: countSchema,
   history_since: historySinceSchema,
-  /** Files and symlinks, and then directories. A file that gets its old name back is restored, not removed. */
+  /** `restored` and `removed` count files and symlinks. A file that gets its old name back counts as restored. */
   restored: countSchema,
   removed: countSchema,
   directories: countSchema,
@@ -35,7 +35,10 @@ export type Rewound = v.InferOutput<typeof rewoundSchema>;
 const ofSnapshot = { ...groupFields, name: idSchema };
 
 export const rewindApi = {
-  /** `until`: the `undo` of a dry run. Paths that changed after it are skipped, so that only the previewed changes are made. */
+  /**
+   * Rewinds a group or a path to an earlier moment. `until` is the `undo` of a dry run: paths that changed after it are
+   * skipped, so that only the previewed changes are made.
+   */
   rewind: change(
     {
       ...groupFields,
@@ -59,15 +62,17 @@ export const rewindApi = {
       refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string() })),
     }),
   ),
-  /** `bytes` null: the default. */
+  /** Sets the archive's size limit. null restores the default. */
   limit_archive: change({ ...groupFields, bytes: v.nullable(countSchema) }),
   snapshot: change(ofSnapshot, snapshotRowSchema),
-  /** Unix ms by the leader's clock, which dates the changes, when the request arrived. */
+  /** Returns the request's arrival time in Unix ms, by the leader's clock, which dates all changes. */
   tracker_time: read({}, v.strictObject({ now: countSchema })),
-  /** Unlike `list_snapshots`, it does not read the snapshots. */
+  /** Lists only the names. Unlike `list_snapshots`, it does not read the snapshots. */
   list_snapshot_names: read(groupFields, v.strictObject({ names: v.array(idSchema) })),
   list_snapshots: read(groupFields, v.strictObject({ snapshots: v.array(snapshotRowSchema) })),
-  /** `check`: only compares, and fails with INTEGRITY if the directory differs. */
+  /**
+   * Downloads a snapshot into a directory. `check` only compares, and fails with INTEGRITY if the directory differs.
+   */
   download_snapshot: change(
     { ...ofSnapshot, directory: pathSchema, check: v.boolean() },
     v.strictObject({ files: countSchema, size: countSchema }),

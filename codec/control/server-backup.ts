@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { fingerprintSchema, idSchema } from '../ids.ts';
 
 export const serverBackupSchema = v.object({
-  /** Of `mt server start`, by name. */
+  /** The options of `mt server start`, by name. */
   options: v.record(v.string(), v.union([v.string(), v.literal(true)])),
   /** The texts of the gateway's own certificate files, by name. */
   certificates: v.record(v.string(), v.string()),

@@ -12,7 +12,7 @@ import { SELECTED_PATHS_MAX, selectionSchema } from './folder-api.ts';
 
 const amountEntries = { files: countSchema, size: countSchema };
 
-/** '' is the top. */
+/** Paths in a group; '' is the root. */
 const ofPaths = {
   ...groupFields,
   paths: v.pipe(v.array(v.union([v.literal(''), groupPathSchema])), v.maxLength(SELECTED_PATHS_MAX)),
@@ -23,9 +23,9 @@ const freedSchema = v.strictObject({
   freed: countSchema,
   files: countSchema,
   kept: v.array(v.strictObject({ path: v.string(), reason: v.string(), ...causeEntries })),
-  /** How many more have stayed than `kept` names. */
+  /** The number of kept files that `kept` does not list. */
   kept_more: v.optional(countSchema),
-  /** Of the freed files, those that only one computer has now. Left out if the trackers did not answer. */
+  /** The freed files that only one computer has now. Absent if the trackers did not respond. */
   single_copy: v.optional(v.strictObject(amountEntries)),
 });
 export type Freed = v.InferOutput<typeof freedSchema>;
@@ -38,9 +38,9 @@ const sizeRowSchema = v.strictObject({
   files: v.nullable(countSchema),
   /** This computer has its current version, or that of every file below it. */
   here: v.boolean(),
-  /** Of a directory's files, how many are here. */
+  /** How many of a directory's files are on this computer. */
   files_here: v.optional(countSchema),
-  /** The least of any file; null without files. */
+  /** The lowest copy count of any file; null without files. */
   copies: v.nullable(countSchema),
 });
 export type SizeRow = v.InferOutput<typeof sizeRowSchema>;
@@ -48,28 +48,31 @@ export type SizeRow = v.InferOutput<typeof sizeRowSchema>;
 const firstFetchSchema = v.strictObject({
   /** The group's selected files. */
   ...amountEntries,
-  /** The bytes that the folder may use on its disk; null if the disk does not tell. */
+  /** The bytes that the folder may use on its disk; null if the free space is unknown. */
   room: v.nullable(countSchema),
   fits: v.boolean(),
-  /** A selection that fits, if they do not and there is a short one. */
+  /** A smaller selection that fits. null if the files fit, or there is no short selection. */
   offer: v.nullable(v.strictObject({ selection: selectionSchema, ...amountEntries })),
 });
 export type FirstFetch = v.InferOutput<typeof firstFetchSchema>;
 
 export const spaceApi = {
   /**
-   * Adds the paths to the folder's selection, and unless `detach` waits until the folder has them. `timeout_ms` bounds a standstill. The totals are of the
-   * group's files there; `missing` are the bytes that the folder lacked.
+   * Adds the paths to the folder's selection, and unless `detach` waits until the folder has them. `timeout_ms` bounds
+   * a stall. The totals cover the group's files at these paths; `missing` is the bytes that the folder lacked.
    */
   pin: change({ ...ofPaths, detach: v.boolean() }, v.strictObject({ ...amountEntries, missing: countSchema })),
-  /** Takes the paths from the folder's selection, and waits until each file has left or has a reason to stay. */
+  /** Removes the paths from the folder's selection, and waits until each file is evicted or has a reason to stay. */
   free: change(ofPaths, freedSchema),
-  /** One page of a directory, or the one entry of a file. */
+  /** Lists sizes: one page of a directory, or a file's single entry. */
   list_sizes: read(
     { ...groupFields, path: pathTextSchema, cursor: v.nullable(listCursorSchema) },
     v.strictObject({ entries: v.array(sizeRowSchema), next: v.nullable(listCursorSchema) }),
   ),
   count_copies: read(groupFields, copyCountsSchema),
-  /** What a first sync would fetch into this directory, which need not exist. `selection` null: that of the folder, or everything. */
+  /**
+   * Returns what a first sync would fetch into this directory, which need not exist. A null `selection` means the
+   * folder's, or everything.
+   */
   preview_fetch: read({ ...groupFields, path: pathSchema, selection: v.nullable(selectionSchema) }, firstFetchSchema),
 } as const;

@@ -1,15 +1,16 @@
-// What `mt server`'s supervisor and its programs tell each other. A program writes one JSON report a line to stdout. Its stdin is a
-// pipe from the supervisor, and it stops when that closes. So it never outlives the supervisor, and no stored process id is ever signalled.
+// The protocol between `mt server`'s supervisor and its programs. A program writes one JSON report per line to stdout.
+// Its stdin is a pipe from the supervisor, and it stops when that closes. So it never outlives the supervisor, and no
+// stored process id is ever signalled.
 
 import type { ErrorWire } from '../errors.ts';
 import type { Health } from '../tracker/health.ts';
 
-/** The environment variable that tells a program that it is supervised. */
+/** The environment variable that is set for a supervised program. */
 export const SUPERVISED_VARIABLE = 'MT_SUPERVISED';
 /** For the tracker: `true` after --tunnel, `false` after --no-tunnel, and otherwise empty. */
 export const TUNNEL_VARIABLE = 'MT_SUPERVISED_TUNNEL';
 
-/** For a daemon: it is the server's store, and this is its top folder. */
+/** The environment variable that makes a daemon the server's store. Its value is the top folder. */
 export const STORE_VARIABLE = 'MT_SUPERVISED_STORE';
 
 /** The store runs beside a member's daemon, so it has a port of its own. */
@@ -21,7 +22,10 @@ export interface TeamGroups {
   readonly waiting: readonly string[];
 }
 
-/** What a program may ask the supervisor, and the results. The answer is one line on its stdin: `{ result }` or `{ error }`. */
+/**
+ * The requests that a program may send to the supervisor, with their results. The response is one line on the program's
+ * stdin: `{ result }` or `{ error }`.
+ */
 export interface Questions {
   /** From the store. */
   store_code: { readonly code: string };
@@ -32,11 +36,11 @@ export type Answer<Q extends keyof Questions> = { readonly result: Questions[Q] 
 
 export interface Report {
   readonly ready?: true;
-  /** The program's release, before it is ready or with that. */
+  /** The program's release. Sent before `ready` or with it. */
   readonly version?: string;
   /**
-   * For the server's `warnings`, by code: whole sentences that say what is wrong and what to do. A warning lasts until the program reports null
-   * for its code, or ends.
+   * The server's `warnings`, by code: whole sentences that state the problem and the remedy. A warning lasts until the
+   * program reports null for its code, or exits.
    */
   readonly warnings?: Readonly<Record<string, string | null>>;
   /** From the tracker, with `ready`. */
@@ -44,7 +48,7 @@ export interface Report {
   readonly cluster_id?: string;
   /** From the tracker, with `ready`: the address that links had before this start. */
   readonly former_url?: string | null;
-  /** From the gateway: its first line with --json, which also says that it is ready. */
+  /** From the gateway, in its first line with --json, which also signals readiness. */
   readonly url?: string;
   readonly fingerprint?: string;
   readonly notice?: string;
@@ -60,7 +64,7 @@ export interface Report {
   readonly team_groups?: TeamGroups;
   /** From a member's daemon: the fingerprint of its key. */
   readonly daemon_key?: string;
-  /** A program asks one at a time. */
+  /** A request to the supervisor. A program has at most one outstanding. */
   readonly question?: keyof Questions;
   /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
   readonly store_problem?: string | null;

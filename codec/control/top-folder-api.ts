@@ -1,4 +1,5 @@
-// The control API for the top folder, in which an account's team groups appear, and for the server's store, which is one.
+// The control API for the top folder, in which an account's team groups appear, and for the server's store, which also
+// uses a top folder.
 import * as v from 'valibot';
 import { errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
@@ -7,7 +8,7 @@ import { change, pathSchema, read } from './control-method.ts';
 import { folderRowSchema } from './folder-api.ts';
 
 export const ASK_ABOVE_DEFAULT = 2 ** 30;
-/** One answer names this many loose entries. */
+/** The most loose entries in one response. */
 export const LOOSE_LISTED_MAX = 100;
 
 const waitingGroupSchema = v.strictObject({
@@ -16,7 +17,7 @@ const waitingGroupSchema = v.strictObject({
   display_name: v.nullable(v.string()),
   /** `stranger`: whoever added the user may edit none of the user's other groups. `error`: its folder could not be made. */
   cause: v.picklist(['stranger', 'size', 'room', 'error']),
-  /** null: the user has joined it, or was added with the cluster key. */
+  /** null: the user joined the group, or was added with the cluster key. */
   added_by: v.nullable(idSchema),
   error: v.nullable(errorWireSchema),
 });
@@ -24,14 +25,14 @@ export type WaitingGroup = v.InferOutput<typeof waitingGroupSchema>;
 
 const topFolderSchema = v.strictObject({
   path: v.nullable(v.string()),
-  /** Bytes; null: no group waits because of its size. */
+  /** The size in bytes above which a group waits for the user's approval; null for no limit. */
   ask_above: v.nullable(countSchema),
   /** `missing`: the directory or its marker is gone. */
   state: v.picklist(['ok', 'missing', 'off']),
   waiting: v.array(waitingGroupSchema),
-  /** The folders that have arrived, and that the user has neither ended nor named elsewhere. */
+  /** The auto-provisioned folders that the user has neither stopped nor placed elsewhere. */
   arrived: v.array(v.strictObject({ ...groupFields, path: v.string() })),
-  /** Those, and the other folders that are inside the top folder. */
+  /** The folders of `arrived`, and all others inside the top folder. */
   folders: v.array(v.strictObject({ ...groupFields, path: v.string() })),
   /** The first names in the top folder that belong to no folder, and so do not sync. */
   loose: v.array(v.string()),
@@ -45,7 +46,7 @@ const storeSchema = v.strictObject({
   state: topFolderSchema.entries.state,
   /** Bytes of the current files of `groups`. */
   size: countSchema,
-  /** `folder` null: it has not been made. `error`: why it could not be made or moved. */
+  /** The stored groups. `folder` is null until it is created. `error`: why it could not be created or moved. */
   groups: v.array(
     v.strictObject({
       ...groupFields,
@@ -60,11 +61,11 @@ const storeSchema = v.strictObject({
 export type StoreStatus = v.InferOutput<typeof storeSchema>;
 
 export const topFolderApi = {
-  /** It asks no tracker, unless `is_current` is set. */
+  /** Returns the top folder's status. It queries a tracker only if `is_current` is set. */
   show_top_folder: read({ is_current: v.optional(v.boolean()) }, topFolderSchema),
   /**
-   * An absent field stays as it is. `path` null: nothing arrives any more. With `unless_set`, naming the present top folder changes
-   * nothing, so a missing one is not made again.
+   * Configures the top folder; an absent field is unchanged. A null `path` turns provisioning off. With `unless_set`,
+   * passing the current path changes nothing, so a missing top folder is not recreated.
    */
   set_top_folder: change(
     {
@@ -74,8 +75,8 @@ export const topFolderApi = {
     },
     topFolderSchema,
   ),
-  /** Lets a waiting group arrive. */
+  /** Creates the folder of a group that waits for approval. */
   accept_group: change(groupFields, v.strictObject({ ...groupFields, path: v.string() })),
-  /** It also answers without a tracker. */
+  /** Returns the store's status. It works without a tracker. */
   show_store: read({}, storeSchema),
 } as const;

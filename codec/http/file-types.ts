@@ -1,5 +1,5 @@
-// What the page does with a file, by its extension. Both lists allow, so an unknown type is neither rendered nor opened. Runs in Node and
-// in browsers.
+// How the page treats a file, by its extension. The tables are allow-lists, so an unknown type is neither rendered nor
+// opened. Runs in Node and in browsers.
 export type PreviewKind = 'image' | 'audio' | 'video' | 'pdf' | 'docx' | 'xlsx' | 'markdown' | 'csv' | 'text' | 'none';
 
 /** The Content-Security-Policy of members' content: no scripts, and an origin of its own. */
@@ -15,7 +15,7 @@ const MEDIA_TYPES = new Map([
 ]);
 const OFFICE = 'application/vnd.openxmlformats-officedocument';
 const OPEN_DOCUMENT = 'application/vnd.oasis.opendocument';
-/** Types that a preview is not served as. None is one that a browser runs in a page's origin. */
+/** Media types for attachments only, never for previews. A browser runs none of them in a page's origin. */
 const OTHER_TYPES = new Map(
   Object.entries({
     txt: 'text/plain',
@@ -64,38 +64,45 @@ function extensionOf(path: string): string {
   return /\.([^./\\]+)$/.exec(path)?.[1]?.toLowerCase() ?? '';
 }
 
-/** Everything else is served as plain text: HTML, and also a PDF, whose scripts a browser's own viewer would run. */
+/**
+ * Returns a preview's media type. Anything but pictures, audio and video is plain text, including HTML and PDF, whose
+ * scripts a browser would run.
+ */
 export function mediaTypeOf(path: string): string {
   return MEDIA_TYPES.get(extensionOf(path)) ?? 'text/plain; charset=utf-8';
 }
 
-/** For an attachment: apps choose an icon and a viewer by it. */
+/** Returns an attachment's media type, by which apps choose an icon and a viewer. */
 export function declaredTypeOf(path: string): string {
   const extension = extensionOf(path);
   return MEDIA_TYPES.get(extension) ?? OTHER_TYPES.get(extension) ?? 'application/octet-stream';
 }
 
-/** A file of an unknown type is tried as text. */
+/** Returns how the viewer shows a file. An unknown type is tried as text. */
 export function previewKindOf(path: string): PreviewKind {
   const extension = extensionOf(path);
   const kind = DOCUMENT_KINDS.get(extension) ?? (MEDIA_TYPES.get(extension)?.split('/')[0] as PreviewKind | undefined);
   return kind ?? (OTHER_TYPES.has(extension) ? 'none' : 'text');
 }
 
-/** Whether the name alone says that the viewer can show the file. */
+/** Reports whether the viewer supports the file's extension. */
 export function isViewable(path: string): boolean {
   return DOCUMENT_KINDS.has(extensionOf(path)) || MEDIA_TYPES.has(extensionOf(path));
 }
 
-/** A browser would run the scripts of an SVG file. */
+/**
+ * Reports whether the file's type is safe to open in its default app. SVG is not, since a browser would run its
+ * scripts.
+ */
 export function isOpenable(path: string): boolean {
   const extension = extensionOf(path);
   return extension !== 'svg' && (MEDIA_TYPES.has(extension) || OTHER_TYPES.has(extension));
 }
 
 /**
- * Some desktops choose the program by a file's first bytes. A text may begin with `MZ`, but has no NUL.
- * @param head those bytes, as Latin-1.
+ * Reports whether a file looks executable by its first bytes, which some desktops use to choose the app. A text may
+ * begin with `MZ`, but has no NUL.
+ * @param head the first bytes, as Latin-1.
  */
 export function beginsLikeProgram(head: string): boolean {
   const isBinary = head.startsWith('\x7fELF') || (head.startsWith('MZ') && head.includes('\0'));

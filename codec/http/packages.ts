@@ -55,8 +55,9 @@ const MAC_PROCESSORS = new Map<PackageSystem, string>([
 ]);
 
 /**
- * The line that a Mac's user pastes into Terminal: it downloads, checks, installs and opens the program. It chooses the processor itself,
- * which Safari does not reveal. The hash authenticates the download, so curl accepts a self-signed certificate.
+ * Returns the line that a Mac's user pastes into Terminal to download, verify, install and open the program. The line
+ * detects the processor, which Safari does not reveal. The hash authenticates the download, so curl accepts a
+ * self-signed certificate.
  * @param directoryUrl such as https://files.example.org/get/
  * @returns null if the index has no archive for macOS.
  */

@@ -12,9 +12,12 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
   txt: 'text/plain; charset=utf-8',
 };
-/** The name of a file in this directory changes with its content (esbuild.config.ts), so browsers may keep it. */
+/** The directory of files whose names change with their content (esbuild.config.ts), so browsers may cache them. */
 const ASSETS = 'assets/';
-/** pdf.js is most of the page's bytes, so it is read at its first use. Its directory names its version, so an upgrade cannot mix two. */
+/**
+ * The prefix of pdf.js, which is most of the page's bytes and so is read on first use. Its directory names its version,
+ * so an upgrade cannot mix two.
+ */
 const READ_LATER = `${ASSETS}pdfjs-`;
 
 export interface PageFile {
@@ -22,11 +25,14 @@ export interface PageFile {
   readonly read: () => Buffer;
   /** null until it is read. */
   body: Buffer | null;
-  /** Made at the first request that accepts it. */
+  /** Compressed at the first request that accepts gzip. */
   gzipped?: Buffer;
 }
 
-/** The headers of every answer. A page without forms sends no referrer. With `no-referrer`, a form would send `Origin: null`. */
+/**
+ * Returns the security headers of every response. Only a page without forms uses `no-referrer`, with which a form would
+ * send `Origin: null`.
+ */
 export function pageHeaders({ hasForms }: { hasForms: boolean }): Record<string, string> {
   return {
     'content-security-policy': `default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; media-src 'self'; frame-src 'self'; base-uri 'none'; form-action '${hasForms ? 'self' : 'none'}'; frame-ancestors 'none'`,
@@ -34,15 +40,16 @@ export function pageHeaders({ hasForms }: { hasForms: boolean }): Record<string,
     'cross-origin-resource-policy': 'same-origin',
     'referrer-policy': hasForms ? 'same-origin' : 'no-referrer',
     'x-content-type-options': 'nosniff',
-    // Or a browser may look up the host of each link in a Markdown file.
+    // Otherwise a browser may look up the host of each hyperlink in a Markdown file.
     'x-dns-prefetch-control': 'off',
     'cache-control': 'no-store',
   };
 }
 
 /**
- * The allow-list of the page's addresses. It is made once, so no request names a path on the disk, and an upgrade does not mix two pages.
- * @param built what the build made, by its path below dist/web/.
+ * Loads the page's files, by URL path. This allow-list is built once, so no request names a path on the disk, and an
+ * upgrade does not mix two versions.
+ * @param built the build's output, by path below dist/web/.
  * @throws MtError INTERNAL if the page is missing.
  */
 export function loadPage(built: ReadonlyMap<string, () => Buffer>): Map<string, PageFile> {
@@ -57,7 +64,7 @@ function pageFileOf(name: string, read: () => Buffer): PageFile {
 
 export function sendPageFile(request: IncomingMessage, response: ServerResponse, file: PageFile): void {
   file.body ??= orNull(file.read);
-  // An upgrade has removed it.
+  // An upgrade has removed the file.
   if (file.body === null) {
     response.writeHead(404).end();
     return;
@@ -80,7 +87,10 @@ function headersOf(name: string, body: Buffer | null): Record<string, string> {
   };
 }
 
-/** The two programs that parse members' files may request nothing. */
+/**
+ * Returns the Content-Security-Policy of the two scripts that parse members' files, which may make no requests. Returns
+ * null for other files.
+ */
 function ownPolicyOf(name: string, body: Buffer | null): string | null {
   if (name.endsWith('/pdf.worker.js')) return "default-src 'none'; script-src 'wasm-unsafe-eval'";
   if (name !== 'office.html' || body === null) return null;

@@ -1,4 +1,4 @@
-// The XML of PROPFIND (RFC 4918 §9.1): which properties a request asks for, and the answer for one file or directory.
+// The XML of PROPFIND (RFC 4918 §9.1): the requested properties, and the response for one file or directory.
 import { type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
 import { lastName } from '../group-path.ts';
@@ -7,19 +7,25 @@ import { httpDate } from './send-file.ts';
 import { childOf, DAV, emptyElement, escapeXml, malformed, parseXml, XML_START, type XmlName } from './xml.ts';
 
 export const OWNCLOUD = 'http://owncloud.org/ns';
-/** Each requested name is repeated for every child of a directory. Clients ask for about twenty. */
+/**
+ * The size limit of the requested names, which are repeated for every child of a directory. Clients request about
+ * twenty.
+ */
 const NAMES_SIZE_MAX = 4 * 1024;
 
 export const MULTISTATUS_START = `${XML_START}<D:multistatus xmlns:D="DAV:" xmlns:oc="${OWNCLOUD}">\n`;
 export const MULTISTATUS_END = '</D:multistatus>\n';
 export const FINITE_DEPTH_ERROR = `${XML_START}<D:error xmlns:D="DAV:"><D:propfind-finite-depth/></D:error>\n`;
 
-/** Of a share with locks. `active`: the XML of the node's locks; null if they were not looked up. */
+/**
+ * A node's lock state, in a share that supports locks. `active` is the XML of its locks; null if they were not looked
+ * up.
+ */
 export interface Locks {
   readonly active: string | null;
 }
 
-/** The room for uploads (RFC 4331). */
+/** The space for uploads (RFC 4331). */
 export interface Quota {
   readonly usedBytes: number;
   readonly availableBytes: number;
@@ -27,7 +33,7 @@ export interface Quota {
 
 export const EXCLUSIVE_WRITE = '<D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>';
 
-/** Everything, only the names of everything, or these. */
+/** What a PROPFIND requests: all properties, only their names, or a list. */
 export type Wanted = 'allprop' | 'propname' | readonly XmlName[];
 
 const PREFIXES = new Map([
@@ -60,7 +66,7 @@ const PROPERTIES = new Map<string, (node: TreeNode, locks?: Locks, quota?: Quota
   ],
 ]);
 
-/** @throws MtError INVALID_ARGUMENT, TOO_LARGE */
+/** Parses the body of a PROPFIND. @throws MtError INVALID_ARGUMENT, TOO_LARGE */
 export function parsePropfind(body: Buffer): Wanted {
   const root = parseXml(body, 'propfind');
   if (!root || childOf(root, 'allprop')) return 'allprop';
@@ -77,12 +83,12 @@ export function wantsLocks(wanted: Wanted): boolean {
   return typeof wanted === 'string' || wanted.some(({ uri, local }) => uri === DAV && local === 'lockdiscovery');
 }
 
-/** RFC 4331 §2 leaves the quota out of `allprop`. */
+/** Reports whether the quota is requested. RFC 4331 §2 excludes it from `allprop`. */
 export function wantsQuota(wanted: Wanted): boolean {
   return typeof wanted === 'string' ? wanted === 'propname' : wanted.some(({ local }) => local.startsWith('quota-'));
 }
 
-/** @param href percent-encoded. */
+/** Returns the `response` element for one node. @param href percent-encoded. */
 export function responseXml(node: TreeNode, href: string, wanted: Wanted, locks?: Locks, quota?: Quota): string {
   const names =
     typeof wanted === 'string'

@@ -1,5 +1,5 @@
-// Answers GET and HEAD for one version of a file, with ranges and conditions as in RFC 9110. The caller has authorised the request, and
-// sets the media type and the headers that keep the content from running.
+// Serves GET and HEAD for one version of a file, with ranges and conditions as in RFC 9110. The caller has authorised
+// the request, and sets the media type and the headers that keep the content from running.
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
@@ -8,7 +8,7 @@ import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTag
 import { type ErrorCode, MtError } from '../errors.ts';
 import { timeSliced } from '../time-slices.ts';
 
-/** TLS encrypts a whole write into new memory, which a slow client would hold for long. */
+/** The largest write. TLS encrypts a whole write into new memory, which a slow client would hold for long. */
 const WRITE_SIZE_MAX = 256 * 1024;
 
 export const RETRY_AFTER_S = 5;
@@ -32,7 +32,7 @@ const transports = new WeakMap<Socket, Socket>();
 
 export interface Servable {
   readonly size: number;
-  /** Differs whenever the bytes do. */
+  /** The ETag's value. It differs whenever the bytes do. */
   readonly tag: string;
   readonly changedAtMs: number;
   read(range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
@@ -44,8 +44,8 @@ export function servableOf(tree: FileTree, file: FileNode): Servable {
 }
 
 /**
- * The status is sent with the first verified bytes, so a file that nobody can supply still gets a proper error. HEAD reads up to
- * there too, and so has the same status as GET.
+ * Sends a file or a range of it. The status goes out with the first verified bytes, so a file that nobody can supply
+ * still gets a proper error. HEAD also reads that far, and so has the same status as GET.
  * @throws what the read throws. Pass it to `sendError`.
  */
 export async function sendFile(request: IncomingMessage, response: ServerResponse, file: Servable): Promise<void> {
@@ -70,7 +70,7 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
     if (request.method === 'HEAD') throw HEAD_IS_KNOWN;
     begin();
     for (let at = 0; at < bytes.length; at += WRITE_SIZE_MAX) {
-      // While the kernel takes the bytes, Node completes one write after another within a single turn.
+      // While the kernel accepts the bytes, Node completes write after write without yielding to the event loop.
       await timeSliced(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
     }
   };
@@ -83,7 +83,10 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
   response.end();
 }
 
-/** Answers with the error's sentence. If the answer has begun, it cuts the connection, so that the client cannot take a part for the whole. */
+/**
+ * Responds with the error's message. If the response has begun, it resets the connection, so that the client cannot
+ * mistake a part for the whole.
+ */
 export function sendError(response: ServerResponse, error: MtError): void {
   if (response.headersSent) return cutConnection(response);
   const status = STATUS_OF[error.code] ?? 503;
@@ -91,12 +94,15 @@ export function sendError(response: ServerResponse, error: MtError): void {
   sendText(response, status, `${error.message}.`);
 }
 
-/** Lets `cutConnection` reset a TLS connection, which Node can do only through the TCP socket below it. */
+/** Records the TCP socket below a TLS socket, which `cutConnection` needs: Node can reset only the former. */
 export function noteTransport(socket: Socket, transport: Socket): void {
   transports.set(socket, transport);
 }
 
-/** A reset also discards what the kernel would still deliver to a slow client. */
+/**
+ * Aborts a response, with a TCP reset if possible. A reset also discards what the kernel would still deliver to a slow
+ * client.
+ */
 export function cutConnection(response: ServerResponse): void {
   const transport = response.socket && (transports.get(response.socket) ?? response.socket);
   const isTcp = transport?.remotePort !== undefined && !(transport instanceof TLSSocket);
@@ -110,12 +116,12 @@ export function sendText(response: ServerResponse, status: number, sentence: str
   sendBody(response, status, 'text/plain; charset=utf-8', `${sentence}\n`);
 }
 
-/** With its length, which Node would leave out for HEAD. */
+/** Sends a body with its Content-Length, which Node would omit for HEAD. */
 export function sendBody(response: ServerResponse, status: number, type: string, body: string): void {
   response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) }).end(body);
 }
 
-/** Aborted when the response is over, or the client has gone. */
+/** Returns a signal that aborts when the response is finished or the client disconnects. */
 export function closeSignal(response: ServerResponse): AbortSignal {
   const closed = new AbortController();
   if (response.destroyed) closed.abort(clientGone());
@@ -123,13 +129,13 @@ export function closeSignal(response: ServerResponse): AbortSignal {
   return closed.signal;
 }
 
-/** Resolves when the kernel has taken the bytes. @throws MtError CANCELLED */
+/** Writes the bytes, and resolves when the kernel has accepted them. @throws MtError CANCELLED */
 export function write(response: Writable, bytes: Uint8Array | string): Promise<void> {
   return new Promise((resolve, reject) => {
     // Node drops the callback of a write to a socket that is already destroyed.
     const onClose = () => reject(clientGone());
     response.once('close', onClose);
-    // Otherwise Node encrypts and sends in the next tick, after all writers have found time left in the turn.
+    // Without corking, Node encrypts and sends in the next tick, where time slicing cannot account for it.
     response.cork();
     response.write(bytes, (error) => {
       response.off('close', onClose);
@@ -140,7 +146,7 @@ export function write(response: Writable, bytes: Uint8Array | string): Promise<v
   });
 }
 
-/** Members choose modification times, and HTTP's years have four digits. */
+/** Formats an HTTP date. It is capped at the year 9999, since members choose modification times. */
 export function httpDate(unixMs: number): string {
   return new Date(Math.min(unixMs, Date.UTC(9999, 11, 31))).toUTCString();
 }
@@ -149,7 +155,10 @@ function clientGone(): MtError {
   return new MtError('CANCELLED', 'The client has gone');
 }
 
-/** RFC 9110 §13.2.2. An invalid date is ignored. */
+/**
+ * Evaluates a request's preconditions (RFC 9110 §13.2.2), ignoring invalid dates.
+ * @returns the status to send, or null to proceed.
+ */
 export function unmetCondition(headers: IncomingHttpHeaders, etag: string, modifiedMs: number): 304 | 412 | null {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   const names = (header: string, tags: readonly string[]) => header.split(',').some((tag) => tags.includes(tag.trim()));
@@ -160,14 +169,17 @@ export function unmetCondition(headers: IncomingHttpHeaders, etag: string, modif
   return modifiedMs === parseHttpDate(headers['if-modified-since']) ? 304 : null;
 }
 
-/** The three forms of §5.6.7, of which asctime's names no zone. @returns NaN for any other text. */
+/** Parses the three date formats of RFC 9110 §5.6.7; asctime's has no zone. @returns NaN for any other text. */
 export function parseHttpDate(text = ''): number {
   return /^[A-Z][a-z]+,? .+ \d\d:\d\d:\d\d (GMT|\d{4})$/.test(text)
     ? Date.parse(text.replace(/\d$/, '$& GMT'))
     : Number.NaN;
 }
 
-/** One range of RFC 9110 §14.1.2; its length is not positive if it is outside the file. Any other header is ignored. */
+/**
+ * Parses a single range (RFC 9110 §14.1.2), whose length is not positive if it is outside the file. Returns null for
+ * any other header.
+ */
 function rangeOf(header: string | undefined, size: number): ByteRange | null {
   const [, from, to] = /^bytes=(\d*)-(\d*)$/i.exec(header ?? '') ?? [];
   if (size === 0 || (!from && !to)) return null;

@@ -7,7 +7,7 @@
 
 const HASH_DIGITS = 24;
 
-/** `offset`: the file's position in a bundle. */
+/** A file's or a directory's version in a link's URL. `offset` is the file's position in a bundle. */
 export type Version = { readonly hash: string; readonly offset?: number } | { readonly revision: number };
 
 export function versionWordOf(version: Version): string {
@@ -16,11 +16,12 @@ export function versionWordOf(version: Version): string {
 }
 
 /**
- * @param downloadUrl the link's own, with or without its origin.
- * @param path the last name of the link's path, or the group's name; then any names below that.
+ * Returns the URL of one version.
+ * @param downloadUrl the link's download URL, with or without its origin.
+ * @param path the last component of the link's path, or the group's name; then any names below that.
  */
 export function versionUrlOf(downloadUrl: string, path: string, version: Version): string {
-  // Mail programs and Markdown end an address at some of the signs that encodeURIComponent leaves.
+  // Mail programs and Markdown end a URL at some of the characters that encodeURIComponent leaves.
   const encode = (name: string) =>
     encodeURIComponent(name).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
   const names = path.split('/').map(encode).join('/') + ('revision' in version ? '.zip' : '');

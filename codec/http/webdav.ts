@@ -1,5 +1,5 @@
-// The reading methods of WebDAV (RFC 4918) over a `FileTree`. It answers one request that the caller has authorised. Listening,
-// authentication and limits on connections are the caller's. The gateway adds the methods that write (daemon/gateway/dav/).
+// The read methods of WebDAV (RFC 4918) over a `FileTree`. The caller listens, authenticates, authorises and limits
+// connections. The gateway adds the write methods (daemon/gateway/dav/).
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type FileTree, pagesIn, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
@@ -23,23 +23,23 @@ import { XML_TYPE } from './xml.ts';
 export const READ_METHODS: readonly string[] = ['OPTIONS', 'GET', 'HEAD', 'PROPFIND'];
 const XML = { 'content-type': XML_TYPE };
 const BODY_BYTES_MAX = 16 * 1024;
-/** A mounted drive's directory comes as one page. */
+/** Splits a large listing into several writes, since a mounted drive's directory comes as one page. */
 const NODES_PER_WRITE = 250;
 
 export interface WebDavShare {
   readonly tree: FileTree;
   /** The URL path of the tree's top, percent-encoded, without a closing slash. The request's path begins with it. */
   readonly base: string;
-  /** Called for each failed request, unless the client went away or only asked for a path that does not exist. */
+  /** Called for each failed request, unless the client disconnected or only requested a path that does not exist. */
   readonly onError?: (error: MtError) => void;
   /** Replaces an error before the client sees it. */
   readonly explain?: (error: MtError) => MtError;
-  /** If files can be locked: the XML of the locks of the file that the request names. A listing has none. */
+  /** Returns the XML of the requested file's locks. Absent if files cannot be locked. Listings show no locks. */
   readonly locksOf?: () => Promise<string>;
   readonly quota?: () => Quota;
 }
 
-/** Never throws. */
+/** Serves one read request. Never throws. */
 export async function serveWebDav(
   request: IncomingMessage,
   response: ServerResponse,
@@ -60,7 +60,7 @@ export async function serveWebDav(
       const describe = (one: TreeNode) => responseXml(one, hrefOf(one, base), wanted, locks, quota);
       return await propfind(request, response, { tree: share.tree, node, describe, signal });
     }
-    // Apps test an address with HEAD. GET fails, so that no client saves a sentence in place of a directory.
+    // Apps test a URL with HEAD. GET fails, so that no client saves a message in place of a directory.
     if (node.kind === 'directory' && method === 'HEAD')
       return void response.writeHead(200, { 'content-length': 0 }).end();
     if (node.kind === 'directory')
@@ -81,7 +81,7 @@ export async function serveWebDav(
   }
 }
 
-/** Class 1 without locks makes Finder mount it read-only. */
+/** Responds to OPTIONS. Without LOCK it announces only class 1, which Finder mounts read-only. */
 export function answerOptions(response: ServerResponse, methods = READ_METHODS): void {
   const dav = methods.includes('LOCK') ? '1, 2' : '1';
   response.writeHead(200, { dav, allow: methods.join(', '), 'ms-author-via': 'DAV', 'content-length': 0 }).end();
@@ -118,7 +118,11 @@ async function propfind(request: IncomingMessage, response: ServerResponse, quer
   response.end(MULTISTATUS_END);
 }
 
-/** Each segment is decoded once, and must be one valid name: `..` and an encoded slash name nothing. @throws MtError NO_SUCH_FILE */
+/**
+ * Converts a request's URL to a path. Each segment is decoded once and must be a valid name, which excludes `..` and
+ * encoded slashes.
+ * @throws MtError NO_SUCH_FILE
+ */
 export function pathOfUrl({ url = '' }: Pick<IncomingMessage, 'url'>, base: string): string {
   const segments = url.split('?', 1)[0]!.slice(base.length).split('/');
   const names = segments.filter((segment) => segment !== '').map(decodeName);
@@ -127,7 +131,10 @@ export function pathOfUrl({ url = '' }: Pick<IncomingMessage, 'url'>, base: stri
   throw new MtError('NO_SUCH_FILE', 'No file can have this path');
 }
 
-/** macOS sends names decomposed. @returns '' if the segment is not percent-encoded UTF-8. */
+/**
+ * Decodes a URL segment to NFC, since macOS sends names decomposed.
+ * @returns '' if the segment is not percent-encoded UTF-8.
+ */
 export function decodeName(segment: string): string {
   return orNull(() => decodeURIComponent(segment).normalize()) ?? '';
 }
@@ -141,7 +148,7 @@ function refuseMethod(response: ServerResponse, sentence: string, allow = READ_M
   sendText(response.setHeader('allow', allow), 405, sentence);
 }
 
-/** @throws MtError TOO_LARGE; CANCELLED if the client goes away. */
+/** Reads a request's body, up to BODY_BYTES_MAX. @throws MtError TOO_LARGE; CANCELLED if the client disconnects. */
 export async function readBody(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let size = 0;

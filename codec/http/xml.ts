@@ -15,13 +15,15 @@ export interface XmlName {
 
 export interface XmlElement extends XmlName {
   readonly children: XmlElement[];
-  /** Without that of its children. */
+  /** The element's own text, without its children's. */
   text: string;
 }
 
 /**
- * The parser expands no entities but XML's own five, and loads nothing.
- * @param root the name of the document's element in WebDAV's namespace. @returns null for an empty body. @throws MtError INVALID_ARGUMENT
+ * Parses a request's body. It expands only XML's five predefined entities, and loads nothing.
+ * @param root the root element's name in WebDAV's namespace.
+ * @returns null for an empty body.
+ * @throws MtError INVALID_ARGUMENT
  */
 export function parseXml(body: Buffer, root: string): XmlElement | null {
   const text = decodeText(body).trim();
@@ -47,7 +49,7 @@ export function parseXml(body: Buffer, root: string): XmlElement | null {
   return element;
 }
 
-/** The first child with this name in WebDAV's namespace. */
+/** Returns the first child with this name in WebDAV's namespace. */
 export function childOf(element: XmlElement | undefined, name: string): XmlElement | undefined {
   return element?.children.find(({ uri, local }) => uri === DAV && local === name);
 }
@@ -60,7 +62,7 @@ export function emptyElement({ uri, local }: XmlName): string {
   return uri === DAV ? `<D:${local}/>` : `<${local} xmlns="${escapeXml(uri)}"/>`;
 }
 
-/** Characters that XML 1.0 cannot carry become U+FFFD. */
+/** Escapes text for XML. Characters that XML 1.0 cannot carry become U+FFFD. */
 export function escapeXml(text: string): string {
   return text
     .replaceAll(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`)

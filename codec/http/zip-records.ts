@@ -20,11 +20,11 @@ export interface ZipEntry {
   readonly node: TreeNode;
   readonly name: string;
   readonly size: number;
-  /** Of its local header. */
+  /** The offset of the entry's local header. */
   readonly offset: number;
 }
 
-/** The offset behind the entry's descriptor. */
+/** Returns the offset that follows the entry's data descriptor. */
 export function endOf(entry: ZipEntry): number {
   const { name, size, offset } = entry;
   const descriptorSize = size === 0 ? 0 : isLarge(entry) ? 24 : 16;
@@ -35,7 +35,7 @@ export function centralRecordSize(entry: ZipEntry): number {
   return 46 + Buffer.byteLength(entry.name) + extraSize(largeValuesOf(entry).length);
 }
 
-/** §4.3.7. */
+/** Encodes a local file header (§4.3.7). */
 export function localHeader(entry: ZipEntry): Buffer {
   const name = Buffer.from(entry.name);
   const extra = extraFields(entry, isLarge(entry) ? [0, 0] : []);
@@ -44,19 +44,19 @@ export function localHeader(entry: ZipEntry): Buffer {
   return Buffer.concat([pack([4, 0x0403_4b50]), commonFields(entry), sizes, name, extra]);
 }
 
-/** @param leftBytes of the file, from this block on. */
+/** Encodes the header of a stored deflate block. @param leftBytes the file's remaining bytes, including this block. */
 export function blockHeader(leftBytes: number): Buffer {
   const length = Math.min(leftBytes, BLOCK_BYTES_MAX);
   return pack([1, Number(length === leftBytes)], [2, length], [2, U16_MAX - length]);
 }
 
-/** §4.3.9. */
+/** Encodes a data descriptor (§4.3.9). */
 export function descriptor(entry: ZipEntry, crc: number): Buffer {
   const width = isLarge(entry) ? 8 : 4;
   return entry.size === 0 ? pack() : pack([4, 0x0807_4b50], [4, crc], [width, framedSize(entry)], [width, entry.size]);
 }
 
-/** §4.3.12. */
+/** Encodes a central directory record (§4.3.12). */
 export function centralRecord(entry: ZipEntry, crc: number): Buffer {
   const { node, size, offset } = entry;
   const name = Buffer.from(entry.name);
@@ -68,7 +68,7 @@ export function centralRecord(entry: ZipEntry, crc: number): Buffer {
   return Buffer.concat([pack([4, 0x0201_4b50], [2, MADE_BY]), commonFields(entry), sizes, place, name, extra]);
 }
 
-/** §4.3.14 to §4.3.16. */
+/** Encodes the end record, after the ZIP64 end record and locator if those are needed (§4.3.14 to §4.3.16). */
 export function endRecords(total: { count: number; entryBytes: number; directoryBytes: number }): Buffer {
   const { count, entryBytes, directoryBytes } = total;
   const few = Math.min(count, U16_MAX);
@@ -87,18 +87,21 @@ function framedSize({ size }: ZipEntry): number {
   return size + BLOCK_HEADER_SIZE * Math.ceil(size / BLOCK_BYTES_MAX);
 }
 
-/** Whether its descriptor has sizes of eight bytes. Java decides that by this very comparison. */
+/** Reports whether the entry's descriptor has eight-byte sizes. Java's reader uses the same comparison. */
 function isLarge(entry: ZipEntry): boolean {
   return framedSize(entry) > U32_MAX;
 }
 
-/** The values of its central record that are in the ZIP64 field, in the order of §4.5.3. */
+/** Returns the central record's values that belong in the ZIP64 field, in the order of §4.5.3. */
 function largeValuesOf(entry: ZipEntry): number[] {
   const sizes = framedSize(entry) >= U32_MAX ? [entry.size, framedSize(entry)] : [];
   return entry.offset >= U32_MAX ? [...sizes, entry.offset] : sizes;
 }
 
-/** From the version needed to the modification date. MS-DOS times have no zone and range from 1980 to 2107. */
+/**
+ * Encodes the fields from "version needed" to the modification date. MS-DOS times have no zone and range from 1980 to
+ * 2107.
+ */
 function commonFields(entry: ZipEntry): Buffer {
   const at = new Date(Math.min(Math.max(entry.node.changed_at, Date.UTC(1980, 0)), Date.UTC(2107, 0)));
   const time = (at.getUTCHours() << 11) | (at.getUTCMinutes() << 5) | (at.getUTCSeconds() >> 1);
@@ -108,7 +111,7 @@ function commonFields(entry: ZipEntry): Buffer {
   return pack([2, version], [2, flags], [2, method], [2, time], [2, date]);
 }
 
-/** The extra fields: Info-ZIP's Unix time, and these ZIP64 values (§4.5.3). */
+/** Encodes the extra fields: Info-ZIP's Unix time, and these ZIP64 values (§4.5.3). */
 function extraFields({ node }: ZipEntry, large: readonly number[]): Buffer {
   const time = pack([2, 0x5455], [2, 5], [1, 1], [4, Math.min(Math.floor(node.changed_at / 1_000), 2 ** 31 - 1)]);
   if (large.length === 0) return time;
@@ -119,7 +122,7 @@ function extraSize(largeCount: number): number {
   return 9 + (largeCount > 0 ? 4 + 8 * largeCount : 0);
 }
 
-/** Little-endian fields, each as its size in bytes and its value. */
+/** Packs little-endian fields, each given as its size in bytes and its value. */
 function pack(...fields: readonly (readonly [size: 1 | 2 | 4 | 8, value: number])[]): Buffer {
   const bytes = Buffer.allocUnsafe(fields.reduce((sum, [size]) => sum + size, 0));
   let at = 0;
