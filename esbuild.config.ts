@@ -13,8 +13,13 @@ import { COMMON_PASSWORDS_FILE, commonPasswordsText } from './codec/text/new-pas
  * would be 400 KB of text on the heap. Comments stay here: they double the text as soon as one of them has a letter beyond Latin-1.
  */
 const DAEMON: BuildOptions = {
-  format: 'esm',
-  external: ['better-sqlite3', 'cbor-x', 'pino', 'prom-client', '@fastify/busboy', 'ws'],
+  // Only this module system can start from a code cache that has more than its top level (codec/bin/run-cached.cjs).
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  external: ['better-sqlite3', 'prom-client', 'ws'],
+  alias: { 'cbor-x': join(import.meta.dirname, 'node_modules/cbor-x/index.js') },
+  banner: { js: '"use strict";const __url=require("node:url").pathToFileURL(__filename).href;' },
+  define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },
   minifyWhitespace: true,
   plugins: [{ name: 'ascii-only', setup: asciiOnly }],
   lineLimit: 120, // a stack still says where; node --enable-source-maps says it in our own lines
@@ -122,7 +127,8 @@ for (const folder of chosen) {
     platform: 'node',
     target: 'node24',
     // Node 24 has `using`. esbuild's own form of it, in a loop, throws the error of an earlier pass again.
-    supported: { using: true },
+    // A script that the launcher compiles has no `import()`.
+    supported: { using: true, 'dynamic-import': false },
     sourcemap: 'linked',
     logLevel: 'warning',
     ...PROGRAMS[folder],

@@ -8,6 +8,7 @@ import { notifySystemd } from '../codec/service/notify.ts';
 import { tellSupervisor } from '../codec/service/supervised.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
+import { endStartUp, holdYoungGeneration } from '../codec/system/process/start-up.ts';
 import { enterDirectory } from '../codec/system/process/working-directory.ts';
 import { type DaemonArguments, parseArguments, USAGE } from './base/process/arguments.ts';
 import { detach } from './base/process/detach.ts';
@@ -29,12 +30,14 @@ async function main(): Promise<void> {
 }
 
 async function run(args: DaemonArguments): Promise<void> {
-  keepHeapSmall();
   returnMemoryWhenIdle();
-  optimiseLater();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'mt-peerd cannot go on');
+  holdYoungGeneration();
   const daemon = await startDaemon(args, log);
+  endStartUp();
+  keepHeapSmall();
+  optimiseLater();
   const toFirstDirectory = enterDirectory(args.dataDir);
   const monitor = await monitorIfAsked(args, daemon);
   const stop = stopOnSignal(log, () => Promise.all([monitor?.close(), daemon.close()]), fatal);

@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PROJECT } from './harness/program.ts';
 
-const FILES = ['cluster/main.js', 'cluster/schema.sql', 'daemon/main.js', 'daemon/schema.sql', 'cli/main.cjs'].map(
+const FILES = ['cluster/main.cjs', 'cluster/schema.sql', 'daemon/main.cjs', 'daemon/schema.sql', 'cli/main.cjs'].map(
   (file) => join(PROJECT, 'dist', file),
 );
 

@@ -16,7 +16,7 @@ if (Object.prototype.hasOwnProperty.call(OTHERS, process.argv[2])) {
   process.argv.splice(1, 2, OTHERS[process.argv[2]]);
   require(process.argv[1]);
 } else if (require('./starts-gateway.cjs')(process.argv)) {
-  require('../../codec/bin/run-program.cjs')('mt', 'dist/daemon/gateway.js');
+  require('../../codec/bin/run-program.cjs')('mt', 'dist/daemon/gateway.cjs');
 } else if (process.argv[2] === 'supervisor') {
   require('../../codec/bin/run-program.cjs')('mt', 'dist/cli/supervisor.cjs');
 } else {

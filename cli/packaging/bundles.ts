@@ -11,7 +11,6 @@ const DAEMONS = {
   peerd: 'daemon/main.ts',
   gateway: 'daemon/gateway/main.ts',
   trackerd: 'cluster/main.ts',
-  'identity-worker': 'daemon/base/process/identity-worker.ts',
   'thumbnail-worker': 'daemon/transfers/reader/thumbnail-worker.ts',
   'confine-worker': 'daemon/transfers/reader/confine-worker.ts',
 };

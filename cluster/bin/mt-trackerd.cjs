@@ -1,3 +1,3 @@
 #!/usr/bin/env node
 'use strict';
-require('../../codec/bin/run-program.cjs')('mt-trackerd', 'dist/cluster/main.js');
+require('../../codec/bin/run-program.cjs')('mt-trackerd', 'dist/cluster/main.cjs');

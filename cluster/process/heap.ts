@@ -9,11 +9,6 @@ const LARGE_HEAP_BYTES = 200 * MIB;
 const SMALL_HEAP_GROWTH_PERCENT = 100;
 const LARGE_HEAP_GROWTH_PERCENT = 10;
 
-/** For the time of a load, in which no timer runs: nearly all of its objects survive, so the young generation would grow by 130 MiB. */
-export function holdYoungGeneration(): void {
-  setFlagsFromString('--semi-space-growth-factor=1');
-}
-
 /** Adapts the settings to the current size of the heap. Call it after each collection: under load the young generation can double twice in a second. */
 export function limitHeapGrowth(): void {
   const spaces = getHeapSpaceStatistics();

@@ -5,28 +5,14 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
-  KeyObject,
-  randomBytes,
+  type KeyObject,
   sign,
   verify,
-  webcrypto,
-  X509Certificate,
+  type X509Certificate,
 } from 'node:crypto';
-import type * as X509 from '@peculiar/x509';
 import { MtError } from '../errors.ts';
+import { extension, IS_AUTHORITY, randomSerial, signCertificate } from './ed25519-certificate.ts';
 
-/** Loaded lazily (14 MB, 60 ms), since a daemon creates a certificate only once. */
-async function loadX509(): Promise<typeof X509> {
-  await import('reflect-metadata'); // required by the library's dependency injection
-  const x509 = await import('@peculiar/x509');
-  x509.cryptoProvider.set(webcrypto as typeof globalThis.crypto);
-  return x509;
-}
-
-const ALGORITHM = { name: 'Ed25519' };
-/** For a gateway, since browsers accept no Ed25519. */
-const SERVER_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const ACME_IDENTIFIER_OID = '1.3.6.1.5.5.7.1.31';
 const YEAR_MS = 365 * 24 * 3_600_000;
 /** A daemon's certificate is backdated by years, since the clock may be ahead when it is created. */
 const BACKDATE_MS = 5 * YEAR_MS;
@@ -36,7 +22,8 @@ const BACKDATE_MS = 5 * YEAR_MS;
  * Rotating the cluster key revokes them.
  */
 const ALWAYS_VALID = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') };
-const CLUSTER_NAME = 'CN=mini-torrent cluster';
+const CLUSTER_NAME = 'mini-torrent cluster';
+const DAEMON_NAME = 'mini-torrent daemon';
 /**
  * A certificate extension for key rotation. It holds the other live key and that key's signature of this one. The
  * certificate is itself this key's signature of the other, so trusting either key extends to both. The OID is private,
@@ -104,65 +91,15 @@ export async function makeDaemonIdentity(
   nowMs: number,
   privateKey = generateKeyPairSync('ed25519').privateKey,
 ): Promise<TlsIdentity> {
-  const keys = await toCryptoKeys(privateKey);
-  const x509 = await loadX509();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: serial(),
-    name: 'CN=mini-torrent daemon',
+  const fields = {
+    serial: randomSerial(),
+    subject: DAEMON_NAME,
+    issuer: DAEMON_NAME,
     notBefore: new Date(nowMs - BACKDATE_MS),
     notAfter: new Date(nowMs + 50 * YEAR_MS), // pinned by key, so expiry is irrelevant
-    signingAlgorithm: ALGORITHM,
-    keys,
-  });
-  return identity(privateKey, [certificate]);
-}
-
-/** A gateway's self-signed certificate, after its key, as PEM. Apple's browsers accept none that lasts over 825 days. */
-export async function makeServerCertificate(host: string, nowMs: number): Promise<string> {
-  const x509 = await loadX509();
-  return await selfSignedFor(host, nowMs, new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]));
-}
-
-/** The answer to a TLS-ALPN-01 challenge (RFC 8737 §3), after its key, as PEM. @param digest SHA-256 of the key authorization. */
-export async function makeChallengeCertificate(domain: string, digest: Uint8Array, nowMs: number): Promise<string> {
-  const x509 = await loadX509();
-  const octetString = Uint8Array.of(0x04, digest.length, ...digest);
-  return await selfSignedFor(domain, nowMs, new x509.Extension(ACME_IDENTIFIER_OID, true, octetString));
-}
-
-/** A new key as PEM, and its request for a certificate (PKCS #10) as DER. The subject is empty, since it has room for only 64 characters. */
-export async function makeCertificateRequest(domain: string): Promise<{ key: string; request: Uint8Array }> {
-  const { keys, key } = await makeServerKeys();
-  const x509 = await loadX509();
-  const { rawData } = await x509.Pkcs10CertificateRequestGenerator.create({
-    keys,
-    signingAlgorithm: SERVER_ALGORITHM,
-    extensions: [new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: domain }], true)],
-  });
-  return { key, request: new Uint8Array(rawData) };
-}
-
-async function selfSignedFor(host: string, nowMs: number, extension: X509.Extension): Promise<string> {
-  const { keys, key } = await makeServerKeys();
-  const x509 = await loadX509();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: serial(),
-    name: 'CN=mini-torrent gateway',
-    notBefore: new Date(nowMs - YEAR_MS / 12),
-    notAfter: new Date(nowMs + 2 * YEAR_MS),
-    signingAlgorithm: SERVER_ALGORITHM,
-    keys,
-    extensions: [
-      new x509.SubjectAlternativeNameExtension([{ type: /^[\d.]+$|:/.test(host) ? 'ip' : 'dns', value: host }]),
-      extension,
-    ],
-  });
-  return `${key}${certificate.toString('pem')}\n`;
-}
-
-async function makeServerKeys(): Promise<{ keys: webcrypto.CryptoKeyPair; key: string }> {
-  const keys = await webcrypto.subtle.generateKey(SERVER_ALGORITHM, true, ['sign', 'verify']);
-  return { keys, key: KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }) as string };
+    publicKey: spkiOf(privateKey),
+  };
+  return identity(privateKey, [signCertificate(fields, privateKey)]);
 }
 
 /**
@@ -174,31 +111,15 @@ export async function makeTrackerIdentity(
   number: number,
   companion: KeyObject | null = null,
 ): Promise<TlsIdentity> {
-  const cluster = await toCryptoKeys(clusterKey);
-  const x509 = await loadX509();
-  const authority = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: serial(),
-    name: CLUSTER_NAME,
-    ...ALWAYS_VALID,
-    signingAlgorithm: ALGORITHM,
-    keys: cluster,
-    extensions: [
-      new x509.BasicConstraintsExtension(true, 0, true),
-      ...(companion ? [new x509.Extension(COMPANION_OID, false, vouch(clusterKey, companion))] : []),
-    ],
-  });
+  const issue = (subject: string, key: KeyObject, extensions?: Buffer[]) =>
+    signCertificate(
+      { serial: randomSerial(), subject, issuer: CLUSTER_NAME, ...ALWAYS_VALID, publicKey: spkiOf(key), extensions },
+      clusterKey,
+    );
+  const vouched = companion ? [extension(encodeOid(COMPANION_OID), vouch(clusterKey, companion))] : [];
   const { privateKey } = generateKeyPairSync('ed25519');
-  const own = await toCryptoKeys(privateKey);
-  const leaf = await x509.X509CertificateGenerator.create({
-    serialNumber: serial(),
-    subject: `CN=tracker-${number}`,
-    issuer: CLUSTER_NAME,
-    ...ALWAYS_VALID,
-    signingAlgorithm: ALGORITHM,
-    publicKey: own.publicKey,
-    signingKey: cluster.privateKey,
-  });
-  return identity(privateKey, [leaf, authority]);
+  const authority = issue(CLUSTER_NAME, clusterKey, [IS_AUTHORITY, ...vouched]);
+  return identity(privateKey, [issue(`tracker-${number}`, privateKey), authority]);
 }
 
 /**
@@ -279,34 +200,10 @@ function companionOf(authority: X509Certificate): KeyObject | null {
   }
 }
 
-function identity(privateKey: KeyObject, chain: X509.X509Certificate[]): TlsIdentity {
+function identity(privateKey: KeyObject, chain: string[]): TlsIdentity {
   return {
     keyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
-    certPem: chain.map((certificate) => certificate.toString('pem')).join('\n'),
-    fingerprint: fingerprintOf(new X509Certificate(chain[0]!.toString('pem')).publicKey),
+    certPem: chain.join('\n'),
+    fingerprint: fingerprintOf(privateKey),
   };
-}
-
-function serial(): string {
-  const bytes = randomBytes(16);
-  bytes[0]! &= 0x7f; // a positive DER integer
-  return bytes.toString('hex');
-}
-
-async function toCryptoKeys(privateKey: KeyObject): Promise<webcrypto.CryptoKeyPair> {
-  const pkcs8 = privateKey.export({ type: 'pkcs8', format: 'der' });
-  const spki = spkiOf(privateKey);
-  const { subtle } = webcrypto;
-  return {
-    privateKey: await subtle.importKey('pkcs8', pkcs8, ALGORITHM, true, ['sign']),
-    publicKey: await subtle.importKey('spki', spki, ALGORITHM, true, ['verify']),
-  };
-}
-
-/** The identifier of its issuer's key (RFC 5280 §4.2.1.1) as hex, which Node does not expose. */
-export async function authorityKeyIdOf({ raw }: X509Certificate): Promise<string | null> {
-  const x509 = await loadX509();
-  return (
-    new x509.X509Certificate(new Uint8Array(raw)).getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId ?? null
-  );
 }

@@ -1,5 +1,5 @@
-// Runs a CommonJS bundle with a V8 code cache that is saved when a run ends, and so has the functions that the run compiled. Node's own
-// compile cache has only a file's top level, and compiling the rest again takes a fifth of a short command.
+// Runs a CommonJS bundle with a V8 code cache that has the functions that an earlier run compiled. Node's own compile
+// cache has only a file's top level, and compiling the rest again takes a fifth of a short command.
 'use strict';
 
 var fs = require('fs');
@@ -9,10 +9,12 @@ var vm = require('vm');
 
 /**
  * @param {string} file the bundle.
- * @param {boolean} isTypical whether this run uses enough of the bundle to be worth saving.
+ * @param {string | null} saveEvent the event of `process` on which a missing cache is saved.
  * @returns {object} the bundle's exports.
  */
-module.exports = function runCached(file, isTypical) {
+module.exports = function runCached(file, saveEvent) {
+  // Node applies source maps only to files that it loads itself.
+  if (process.sourceMapsEnabled) return require(file);
   Module.enableCompileCache();
   var directory = Module.getCompileCacheDir();
   var fd = fs.openSync(file, 'r');
@@ -20,19 +22,27 @@ module.exports = function runCached(file, isTypical) {
   var source = fs.readFileSync(fd, 'utf8');
   fs.closeSync(fd);
   // V8 compares only the length of the source, so the name has to tell one build from the next.
-  var name = ['mt', stats.dev, stats.ino, stats.size, stats.ctimeMs].join('-');
+  var name = prefixOf(file) + [stats.dev, stats.ino, stats.size, stats.ctimeMs].join('-');
   var cachedData = directory ? readOwn(path.join(directory, name)) : undefined;
   var wrapped = '(function (exports, require, module, __filename, __dirname) {' + source + '\n})';
   var script = new vm.Script(wrapped, { filename: file, cachedData: cachedData });
-  if (directory && isTypical && (!cachedData || script.cachedDataRejected)) {
-    process.once('exit', function onExit() {
-      save(directory, name, script);
+  if (directory && saveEvent && (!cachedData || script.cachedDataRejected)) {
+    process.once(saveEvent, function onSaveEvent() {
+      save(directory, prefixOf(file), name, script);
     });
   }
   var bundle = { exports: {} };
   script.runInThisContext()(bundle.exports, Module.createRequire(file), bundle, file, path.dirname(file));
   return bundle.exports;
 };
+
+/** Hashes the bundle's path (FNV-1a), so that programs and installations do not evict each other's caches. */
+function prefixOf(file) {
+  var hash = 0x811c9dc5;
+  var index;
+  for (index = 0; index < file.length; index++) hash = Math.imul(hash ^ file.charCodeAt(index), 0x01000193);
+  return 'bundle-' + (hash >>> 0) + '-';
+}
 
 /** The cache is code, and is in the temporary directory: only a file that nobody else can have written is used. */
 function readOwn(file) {
@@ -59,13 +69,13 @@ function isShared(directory) {
   );
 }
 
-/** Replaces the caches of earlier builds. A failure only costs time. */
-function save(directory, name, script) {
+/** Replaces the bundle's earlier caches, unfinished ones included. A failure only costs time. */
+function save(directory, prefix, name, script) {
   var unfinished = path.join(directory, name + '.' + process.pid);
   try {
     if (isShared(directory)) return;
     fs.readdirSync(directory).forEach(function removeOld(other) {
-      if (other.startsWith('mt-') && !other.startsWith(name)) fs.rmSync(path.join(directory, other), { force: true });
+      if (other.startsWith(prefix) && other !== name) fs.rmSync(path.join(directory, other), { force: true });
     });
     // Flushed, because V8 does not notice a damaged cache.
     fs.writeFileSync(unfinished, script.createCachedData(), { flag: 'wx', mode: 0o600, flush: true });

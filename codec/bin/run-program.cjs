@@ -14,7 +14,7 @@ var PARENT_PIPE = 'MT_PARENT_PIPE_FD';
 /**
  * Runs one program of this package.
  * @param {string} name as the user typed it, for messages.
- * @param {string} main the bundle, relative to the package's root; a .cjs one starts 3 ms sooner than an ES module.
+ * @param {string} main the bundle, relative to the package's root.
  */
 module.exports = function runProgram(name, main) {
   if (Number(process.versions.node.split('.')[0]) < NODE_MAJOR_MIN) {
@@ -28,16 +28,14 @@ module.exports = function runProgram(name, main) {
     fail(name, 'is not built yet. Run: npm run build');
     return;
   }
-  if (/\.cjs$/.test(main)) {
-    require('./run-cached.cjs')(file, /^(?!help$|supervisor$)[a-z]/.test(process.argv[2] || ''));
-    return;
-  }
-  require('module').enableCompileCache();
-  import(require('url').pathToFileURL(file).href).catch(function onError(error) {
-    console.error(error);
-    process.exit(1);
-  });
+  require('./run-cached.cjs')(file, cacheEventOf(main));
 };
+
+/** Chooses when to save the code cache: once a service has started, or after a command that uses the usual code. */
+function cacheEventOf(main) {
+  if (/^dist\/(daemon|cluster)\//.test(main)) return 'mt-started';
+  return /^(?!help$|supervisor$)[a-z]/.test(process.argv[2] || '') ? 'exit' : null;
+}
 
 function fail(name, why) {
   process.stderr.write(name + ' ' + why + '\n');

@@ -8,6 +8,7 @@ import { tellSupervisor } from '../../codec/service/supervised.ts';
 import { PackageDirectory, requireIntact } from '../../codec/system/packages/package-directory.ts';
 import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
+import { endStartUp } from '../../codec/system/process/start-up.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../base/system/garbage.ts';
 import { type RunningGateway, startGateway } from './gateway.ts';
@@ -34,11 +35,12 @@ async function main(): Promise<void> {
 }
 
 async function run(args: GatewayArguments, packages: PackageDirectory | null): Promise<void> {
-  keepHeapSmall();
   returnMemoryWhenIdle();
   const log = createLog(args.logLevel, {});
   const fatal = exitOnUncaught(log, 'the gateway cannot go on');
   const gateway = await startGateway(args, packages, log);
+  endStartUp();
+  keepHeapSmall();
   const monitor =
     args.metricsPort === null ? null : await monitorGateway(args.metricsPort, packageJson.version, gateway);
   stopOnSignal(log, () => Promise.all([monitor?.close(), gateway.close()]), fatal);

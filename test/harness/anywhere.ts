@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { makeServerCertificate } from '../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../codec/auth/server-certificate.ts';
 import { makeFile, sha1Of } from './files.ts';
 import { whyNo } from './gateway.ts';
 import { homesRefusal } from './homes.ts';

@@ -6,7 +6,7 @@ import { type ClientRequest, request as httpRequest, type IncomingHttpHeaders, t
 import { request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { makeServerCertificate } from '../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../codec/auth/server-certificate.ts';
 import type { Folder } from './folders.ts';
 import { loopbackAddress, loopbackHost } from './loopback.ts';
 import { metricsPort, type Program } from './program.ts';

@@ -15,7 +15,7 @@ for (const name of ['stdout', 'stderr'] as const) {
 // The bundle runs its arguments when it is loaded.
 const root = join(import.meta.dirname, '..', '..');
 process.argv.splice(1, 1, join(root, 'cli', 'bin', 'mt.cjs'), '--version');
-const { runWords } = require('../../codec/bin/run-cached.cjs')(join(root, 'dist', 'cli', 'main.cjs'), false);
+const { runWords } = require('../../codec/bin/run-cached.cjs')(join(root, 'dist', 'cli', 'main.cjs'), null);
 
 process.on('disconnect', () => process.exit());
 process.on('message', async ({ words, cwd, socket }: DriverRequest) => {

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
-import { makeServerCertificate } from '../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../codec/auth/server-certificate.ts';
 import { hostIn, replyTo, whyNo } from './gateway.ts';
 import { until } from './until.ts';
 import type { World } from './world.ts';

@@ -9,7 +9,7 @@ import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { makeFile } from './files.ts';
-import { IS_LEAN, prepareIdentity } from './lean.ts';
+import { IS_LEAN } from './lean.ts';
 import { loopbackAddress } from './loopback.ts';
 import { describe, MtDrivers, type MtResult, needsProcess, parseError, resultOf } from './mt.ts';
 import { BINS, type Bins, inNetns, Program } from './program.ts';
@@ -255,10 +255,7 @@ export class World {
 
   /** A started daemon, whose user of that name is made and logged in. */
   async person(name: string): Promise<Daemon> {
-    const daemon = this.daemon(name);
-    // Without a pause otherwise, because the caller may change `bins` or `env` for this one start.
-    if (IS_LEAN && this.bins === BINS && !this.env.NODE_OPTIONS) await prepareIdentity(daemon.path('data'));
-    return (await daemon.start()).enter();
+    return (await this.daemon(name).start()).enter();
   }
 
   async people<const N extends string>(...names: N[]): Promise<Record<N, Daemon>> {

@@ -11,7 +11,7 @@ import { isLaunchedFromDesktop } from '../../../codec/system/process/launch.ts';
 import hidePassword from '../../bin/hide-password.cjs';
 import startsGateway from '../../bin/starts-gateway.cjs';
 
-const PROGRAMS = ['peerd', 'trackerd', 'identity-worker', 'thumbnail-worker', 'confine-worker'];
+const PROGRAMS = ['peerd', 'trackerd', 'thumbnail-worker', 'confine-worker'];
 
 /** Afterwards, `process.argv` from index 1 on starts the same program again. */
 function chooseProgram(): string {

@@ -1,4 +1,4 @@
-// Starts a worker thread. Its code is the .ts file when run from source, a bundle beside main.js, or a part of the
+// Starts a worker thread. Its code is the .ts file when run from source, a bundle beside main.cjs, or a part of the
 // single executable.
 import { extname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';

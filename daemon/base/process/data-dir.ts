@@ -1,19 +1,15 @@
 // Opens and locks the data directory, and loads or creates the daemon's key and certificate.
-import { execFile } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { fingerprintOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
+import { fingerprintOf, makeDaemonIdentity, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
-import { ownProgram } from '../../../codec/system/base/own-files.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { isOpenToOthers, makePrivateFile } from '../../../codec/system/files/private.ts';
-import { workerUrl } from '../../../codec/system/process/thread.ts';
 import { stateError } from '../system/disk-error.ts';
 import type { DaemonArguments } from './arguments.ts';
 import { dataFiles } from './paths.ts';
@@ -54,7 +50,8 @@ export function openDataDir(args: DaemonArguments): DataDir {
 export async function loadIdentity(path: string): Promise<TlsIdentity> {
   let text = readIfThere(path);
   if (text === null) {
-    text = await makeIdentity();
+    const { keyPem, certPem } = await makeDaemonIdentity(Date.now());
+    text = `${keyPem.trim()}\n${certPem.trim()}\n`;
     writeDurably(path, text);
   }
   if (isOpenToOthers(path)) makePrivateFile(path);
@@ -72,15 +69,6 @@ export async function loadIdentity(path: string): Promise<TlsIdentity> {
       { cause },
     );
   }
-}
-
-/** Generates the key and certificate as PEM, in a short-lived subprocess (see identity-worker.ts). */
-function makeIdentity(): Promise<string> {
-  const program = ownProgram('identity-worker', () => fileURLToPath(workerUrl('identity-worker', import.meta.url)));
-  return new Promise((resolve, reject) => {
-    // Not promisified, because that error would include the output, which is a private key.
-    execFile(process.execPath, [program], (error, text) => (error ? reject(error) : resolve(text)));
-  });
 }
 
 function locked(args: DaemonArguments, runningFile: string): MtError {

@@ -1,7 +1,7 @@
 // ACME Renewal Information (RFC 9773): the CA suggests when to replace a certificate. For a revoked one, that time has passed.
 import type { X509Certificate } from 'node:crypto';
 import * as v from 'valibot';
-import { authorityKeyIdOf } from '../../../codec/auth/identity.ts';
+import { authorityKeyIdOf } from '../../../codec/auth/server-certificate.ts';
 import { parsed, send } from './transport.ts';
 
 /** §4.3: the CA's Retry-After is followed within these limits. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isForHost } from '../../../codec/auth/certificate-problems.ts';
-import { makeCertificateRequest, makeChallengeCertificate } from '../../../codec/auth/identity.ts';
+import { makeCertificateRequest, makeChallengeCertificate } from '../../../codec/auth/server-certificate.ts';
 import {
   CERTIFICATE_FILES,
   type CertificateStatus,

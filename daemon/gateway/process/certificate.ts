@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { isForHost } from '../../../codec/auth/certificate-problems.ts';
-import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../codec/auth/server-certificate.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';

@@ -11,7 +11,7 @@ import * as assert from 'uvu/assert';
 import type { Ask } from '../../../cli/client/folders.ts';
 import { VERSION } from '../../../cli/client/version.ts';
 import { findUpdate } from '../../../cli/desktop/update.ts';
-import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../codec/auth/server-certificate.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { STATUS } from '../page/daemon.ts';
 

@@ -6,7 +6,9 @@ import { type Browser, chromium } from 'playwright-core';
 export function findBrowser(): string | null {
   if (process.env.MT_BROWSER) return process.env.MT_BROWSER;
   try {
-    return execFileSync('sh', ['-c', 'command -v chromium || command -v google-chrome'], { encoding: 'utf8' }).trim();
+    // The whole browser draws its own toolbar for each context, even without a window.
+    const search = 'command -v chromium-headless-shell || command -v chromium || command -v google-chrome';
+    return execFileSync('sh', ['-c', search], { encoding: 'utf8' }).trim();
   } catch {
     return null;
   }

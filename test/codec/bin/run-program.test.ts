@@ -145,7 +145,7 @@ test('the code cache is used only for the same build, and only if it is private'
     writeFileSync(join(dir, 'next'), `console.log('${word}')`);
     renameSync(join(dir, 'next'), join(dir, 'dist', 'main.cjs'));
   };
-  const caches = () => globSync(join(dir, 'cache/*/mt-*'));
+  const caches = () => globSync(join(dir, 'cache/*/bundle-*'));
   try {
     build('old');
     assert.is(run(), 'old\n');

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../codec/auth/server-certificate.ts';
 import { Gateway } from '../../harness/gateway.ts';
 import { netnsRefusal, withNetns } from '../../harness/netns.ts';
 import { testOrSkip } from '../../harness/skip.ts';

@@ -5,7 +5,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { checkGateway } from '../../../cli/doctor/gateway.ts';
-import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../codec/auth/server-certificate.ts';
 import { contentOf, Folder, manyFiles, runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, formOf, Gateway, linkTo, MIB, replyTo, runTool, uploadPath, whyNo } from '../../harness/gateway.ts';
 import { safety } from '../../harness/safety.ts';

@@ -313,7 +313,7 @@ runSideBySide('the promises of the gateway', [
       for (const path of [...methods.map((method) => `ask/${method}`), ...routes]) {
         safety.is((await browser.post(`/api/${path}`, { path: own })).status, 405, path);
       }
-      for (const path of ['/metrics', '/index.html', '/../daemon/gateway.js', '/page.js.map', '/constructor', own]) {
+      for (const path of ['/metrics', '/index.html', '/../daemon/gateway.cjs', '/page.js.map', '/constructor', own]) {
         safety.is(await browser.status(path), 404, path);
       }
     },

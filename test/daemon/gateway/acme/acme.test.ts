@@ -10,7 +10,7 @@ import { setDefaultCACertificates } from 'node:tls';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeServerCertificate } from '../../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { CERTIFICATE_FILES, readCertificateStatus } from '../../../../codec/control/acme.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
 import { allowedFrom, limitsAt } from '../../../../daemon/gateway/acme/schedule.ts';

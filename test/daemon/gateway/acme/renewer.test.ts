@@ -13,7 +13,7 @@ import * as x509 from '@peculiar/x509';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeServerCertificate } from '../../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { RENEWAL_REQUEST_FILE, readCertificateStatus } from '../../../../codec/control/acme.ts';
 import { certificateIdOf, fetchRenewalInfo } from '../../../../daemon/gateway/acme/renewal-info.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';

@@ -7,7 +7,7 @@ import { mock } from 'node:test';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeServerCertificate } from '../../../../codec/auth/identity.ts';
+import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import type { Exchange } from '../../../../daemon/gateway/http/exchange.ts';
 import { TIMES } from '../../../../daemon/gateway/http/limits.ts';
 import { HttpServer } from '../../../../daemon/gateway/http/server.ts';
