@@ -12,6 +12,7 @@ import {
 } from '../../codec/control/folder-api.ts';
 import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../codec/http/pictures.ts';
 import * as codec from '../../codec/limits.ts';
+import { DAY_MS } from '../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/base/system/listen-defaults.ts';
@@ -184,7 +185,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       "a group's history at the trackers: earlier versions, deleted files and events",
-      `${codec.RETIRED_MS / state.DAY_MS} days`,
+      `${codec.RETIRED_MS / DAY_MS} days`,
       'a version stays longer while a computer has it or a snapshot contains it. `mt trackerd events` reads the whole log',
     ],
     [

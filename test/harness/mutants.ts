@@ -1,6 +1,6 @@
 // Puts known bugs into a copy of the sources, one at a time, and runs a simulator there until a seed fails.
 import { spawn } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -31,8 +31,11 @@ export interface Simulator {
   readonly nameFlag?: string;
 }
 
-/** @returns whether every mutant was caught. */
+/** Reports whether every mutant was caught. With DRY_RUN=1, it only checks that each still fits the source. */
 export async function huntAll(mutants: readonly Mutant[], simulator: Simulator): Promise<boolean> {
+  const outdated = mutants.flatMap((mutant) => editsOf(mutant).filter((edit) => !fits(edit)));
+  for (const { file, find } of outdated) console.log(`FAILED: ${file} must contain this exactly once: ${find}`);
+  if (outdated.length > 0 || process.env.DRY_RUN === '1') return outdated.length === 0;
   // All mutants share one copy, because Node's compile cache knows a file by its path.
   const copy = join(ROOT, '.tsbuild', `mutants-${process.pid}`);
   try {
@@ -41,6 +44,14 @@ export async function huntAll(mutants: readonly Mutant[], simulator: Simulator):
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
+}
+
+function editsOf(mutant: Mutant): Edit[] {
+  return mutant.also ? [mutant, mutant.also] : [mutant];
+}
+
+function fits({ file, find }: Edit): boolean {
+  return existsSync(join(ROOT, file)) && readFileSync(join(ROOT, file), 'utf8').split(find).length === 2;
 }
 
 async function huntIn(copy: string, mutants: readonly Mutant[], simulator: Simulator): Promise<boolean> {
@@ -62,7 +73,7 @@ async function huntIn(copy: string, mutants: readonly Mutant[], simulator: Simul
 
 /** Runs the simulator in `copy` with the mutant's edits, and undoes them. */
 async function hunt(mutant: Mutant, copy: string, { script, args, nameFlag }: Simulator): Promise<string> {
-  const edits = mutant.also ? [mutant, mutant.also] : [mutant];
+  const edits = editsOf(mutant);
   try {
     for (const { file, find, replace } of edits) {
       const parts = readFileSync(join(copy, file), 'utf8').split(find);
