@@ -16,7 +16,11 @@ export function createState(database: Database): State {
   return state;
 }
 
-/** Writes nothing. @throws StateDamageError @throws UnknownCommandError when a newer program wrote it. */
+/**
+ * Loads the state from a database, without writing.
+ * @throws StateDamageError
+ * @throws UnknownCommandError if a newer program wrote it.
+ */
 export function loadState(database: Database): State {
   const state = new State(database);
   const { lastDirectory, ...head } = state.storage.readHead<Head>();

@@ -1,5 +1,5 @@
-// What each place held between two revisions. With the current entries, spans answer "what was here at revision R". timeline.ts decides
-// when they are made, thinned and forgotten.
+// A span records what a place held between two revisions. Spans and the current entries together give the tree at any
+// revision. timeline.ts decides when spans are created, thinned and expired.
 
 import { storedName } from '../storage/database.ts';
 import type { RowOf, Stored, Table } from '../storage/table.ts';
@@ -17,7 +17,7 @@ const SPANS = {
     revision: 'count',
     author: 'text',
     at: 'count',
-    /** The same of the revision that replaced it. */
+    /** The revision that replaced this state, its author and its time. */
     ended: 'count',
     end_author: 'text',
     end_at: 'count',
@@ -55,7 +55,7 @@ export class Spans {
     this.table = state.storage.table(SPANS);
   }
 
-  /** Oldest first. */
+  /** Returns the spans of a place, oldest first. */
   at({ dir, leaf }: Place): Span[] {
     return this.table.select('place', 'dir = ? AND name = ? ORDER BY revision', dir.id, storedName(leaf));
   }
@@ -68,13 +68,13 @@ export class Spans {
     );
   }
 
-  /** The entry's latest span that began at or before the revision. */
+  /** Returns the entry's latest span that began at or before the revision. */
   ofEntry({ number }: Group, id: number, revision: number): Span | undefined {
     const condition = 'id > 0 AND tree = ? AND id = ? AND revision <= ? ORDER BY revision DESC LIMIT 1';
     return this.table.first('id', condition, number, id, revision);
   }
 
-  /** The places of the entry's latest spans. */
+  /** Returns the places of the entry's latest spans. */
   placesOf({ number }: Group, id: number): Place[] {
     const spans = this.table.select(
       'id',
@@ -85,7 +85,7 @@ export class Spans {
     return spans.map(({ dir, name }) => ({ dir: this.#state.directories.get(dir), leaf: name }));
   }
 
-  /** Whether a snapshot needs this content at a place that has changed since. */
+  /** Reports whether a snapshot needs this content at a place that has changed since. */
   isPinned(group: Group, hash: string): boolean {
     if (group.counts.pinnedSpans === 0) return false;
     return (
@@ -93,7 +93,7 @@ export class Spans {
     );
   }
 
-  /** Some of the spans for which `isPinned` holds. */
+  /** Returns up to 256 pinned spans with this content. */
   pinsOf({ number }: Group, hash: string): Span[] {
     return this.table.select('pins', 'pinned = 1 AND tree = ? AND hash = unhex(?) LIMIT 256', number, hash);
   }

@@ -1,16 +1,16 @@
-// The records of the server's store (log rules 7). Its seat in a group is a `Member`, which the group has beside its members.
+// The records of the server's store (log rules 7). Its membership in a group is a `Member` kept apart from the others.
 
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import { type Group, TABLE, type User } from './records.ts';
 
-/** Marks the one account that is no person, and has its next login code. */
+/** Identifies the store's account, and holds its next login code. */
 export class StoreAccount extends StateRecord {
   readonly user: User;
   codeId = '';
   /** In hex; '' once the code is used. */
   secretHash = '';
-  /** `State.elapsed` at the code's end. */
+  /** The code's expiry by `State.elapsed`. */
   endsAt = 0;
   /** The key of a member's daemon on the store's computer, or ''. The two count as one copy. */
   beside = '';
@@ -25,12 +25,15 @@ export class StoreAccount extends StateRecord {
   }
 }
 
-/** Whether a team group is to be stored. Invariant: the store has a seat exactly if it is admitted and not declined. */
+/**
+ * Whether the store keeps a team group. Invariant: `storeMember` is set exactly if the group is admitted and not
+ * declined.
+ */
 export class StoreChoice extends StateRecord {
   readonly group: Group;
-  /** By its owner. */
+  /** Whether the group's owner has opted out. */
   isDeclined = false;
-  /** The store has, or once had, a seat. */
+  /** Whether the store is, or ever was, in the group. */
   isAdmitted = false;
 
   constructor(group: Group) {

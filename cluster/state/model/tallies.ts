@@ -34,7 +34,7 @@ type Delta = Key & Pick<Tally, 'count' | 'mebibytes' | 'bytes' | 'metadata'>;
 
 const MIB = 2 ** 20;
 
-/** The size of what the tallies count, in bytes. */
+/** Returns the total size in bytes of what the tallies count. */
 export function sizeOf(tallies: readonly Tally[]): number {
   const size = tallies.reduce((sum, { mebibytes, bytes }) => sum + mebibytes * MIB + bytes, 0);
   return Math.min(size, Number.MAX_SAFE_INTEGER);
@@ -49,7 +49,7 @@ export class Tallies {
     this.table = state.storage.table(TALLIES);
   }
 
-  /** Current once the state is settled. */
+  /** Returns a directory's tallies. They are up to date only after `State.settle`. */
   of({ id }: { readonly id: number }): Tally[] {
     return this.table.select('key', 'dir = ? ORDER BY sharers, kind, owner', id);
   }
@@ -58,14 +58,14 @@ export class Tallies {
     return this.table.first('key', 'dir = ? AND sharers = ? LIMIT 1', dir, sharers) !== undefined;
   }
 
-  /** Counts an entry of this directory (1), or no longer counts it (-1). */
+  /** Adds an entry to the directory's tallies (1), or subtracts it (-1). */
   count(directory: Directory, { sharers, kind, owner }: Key, size: number, metadata: number, by: 1 | -1): void {
     const mebibytes = by * Math.floor(size / MIB);
     const bytes = by * (size % MIB);
     add(this.#pending, directory, { sharers, kind, owner, count: by, mebibytes, bytes, metadata: by * metadata }, 1);
   }
 
-  /** The directory is about to move to another parent. Nothing may be pending. */
+  /** Transfers a directory's tallies to its new parent, just before the move. No changes may be pending. */
   carry(directory: Directory, parent: Directory): void {
     for (const tally of this.of(directory)) {
       add(this.#pending, directory.parent!, tally, -1);

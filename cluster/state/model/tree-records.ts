@@ -12,7 +12,7 @@ import { StateRecord } from '../storage/record-store.ts';
 import type { Stamp } from './entry.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
 
-/** A group gets its tree with its first change under rules 3. */
+/** A group's tree metadata, created by the group's first change under rules 3. */
 export class Tree extends StateRecord {
   readonly group: Group;
   /** Log index of the latest change of an entry or of the group's settings. */
@@ -53,7 +53,7 @@ export class Lock extends StateRecord {
   readonly user: User;
   /** Unix ms. */
   readonly since: number;
-  /** `State.elapsed` at its end. */
+  /** The expiry by `State.elapsed`. */
   readonly endsAt: number;
   readonly automatic: boolean;
 
@@ -123,7 +123,7 @@ export const byFolder: Compare<Folder, FolderKey> = ({ group, daemon, id }, key)
   compareText(daemon.fingerprint, key.daemon.fingerprint) ||
   compareText(id, key.id);
 
-/** See `folderReportSchema` in codec/tracker/tree-rpc.ts. */
+/** A synced folder's last report. See `folderReportSchema` in codec/tracker/tree-rpc.ts. */
 export class Folder extends StateRecord implements FolderKey {
   readonly group: Group;
   readonly daemon: Daemon;
@@ -157,7 +157,7 @@ export class Folder extends StateRecord implements FolderKey {
   }
 }
 
-/** Where the log stood on one day. When that is 30 days ago, the history before it ends. */
+/** A daily checkpoint of the log index. The history before it expires once the checkpoint is 30 days old. */
 export class Day extends StateRecord {
   readonly index: number;
   /** `State.elapsed` at that index. */

@@ -1,5 +1,6 @@
-// Rules 1 to 3 forget history by count, because their trackers kept it in memory. A tracker must forget exactly the same while it runs beside
-// one of those, and when it replays their log. Never change this file. Since rules 4, ../tree/expiry.ts ends history by age.
+// Rules 1 to 3 limit history by count, because their trackers kept it in memory. A tracker must evict exactly the same
+// rows while it runs beside such a tracker or replays its log, so never change this file's behaviour. Since rules 4,
+// ../tree/expiry.ts expires history by age.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { EVICTED_SHARE, hasOldRules } from '../base/limits.ts';
@@ -31,7 +32,7 @@ const FETCHES_PER_GROUP_MAX = 2_048;
 /** Entries that one commit may move. */
 export const MOVED_ENTRIES_MAX = 25_000;
 
-/** What orders an earlier version for forgetting. There may be 100,000, and few of them are read whole. */
+/** An earlier version's sort key for eviction. There may be 100,000, and few of them are read in full. */
 interface Candidate {
   readonly group: Group;
   readonly rowid: number;
@@ -47,7 +48,7 @@ const CANDIDATES = `SELECT rowid, dir, name, retired, lower(hex(hash)), sharers,
   (SELECT 1 FROM entries WHERE dir = a.dir AND stage = 2 AND name = a.name AND retired > a.retired)
   FROM entries AS a INDEXED BY entries_versions WHERE stage = 2 AND tree = ? AND owner = coalesce(?, owner)`;
 
-/** The group that has most earlier versions loses its oldest. */
+/** Enforces RETIRED_FILES_MAX by evicting the oldest versions of the group that has the most. */
 export function limitVersions(state: State): void {
   if (state.totals.versions - state.totals.pinnedSpans <= RETIRED_FILES_MAX) return;
   let crowded: Candidate[] = [];
@@ -65,7 +66,7 @@ export function limitVersions(state: State): void {
   for (const file of oldest) forgetVersion(state, file);
 }
 
-/** The user's oldest versions go when all that the user published exceeds the metadata quota. */
+/** Evicts the user's oldest versions if the user's files exceed the metadata quota. */
 export function makeMetadataRoom(state: State, user: User): void {
   const { metadataPerUser } = state.policy;
   if (!hasOldRules(state) || state.version < RULES_SINCE.fileVersions) return;
@@ -108,7 +109,10 @@ function fileOf(state: State, { rowid }: Candidate): File {
   return state.entries.select(null, 'rowid = ?', rowid)[0] as File;
 }
 
-/** Oldest first. Since rules 3, those without a copy come before, and the version that a deleted file would be restored from after all others. */
+/**
+ * Yields the versions in eviction order, oldest first. Since rules 3, versions without a copy come first, and the
+ * version from which a deleted file would be restored comes last.
+ */
 function* inOrderOfForgetting(state: State, candidates: Candidate[]): Generator<File> {
   candidates.sort(
     (a, b) => a.retired - b.retired || compareText(a.group.id, b.group.id) || compareText(a.name, b.name),
@@ -131,7 +135,7 @@ function isRestorePoint(state: State, file: File): boolean {
   return deleted.filter(({ completeCount }) => completeCount > 0).at(-1) === file;
 }
 
-/** The group with the most spans loses its oldest. */
+/** Enforces SPANS_MAX by evicting the oldest spans of the group that has the most. */
 export function limitSpans(state: State): void {
   if (state.totals.spans <= SPANS_MAX) return;
   const group = state.groupsInOrder
@@ -155,7 +159,7 @@ export function limitSpans(state: State): void {
 /** The tombstones of a tree's oldest revision, last path first, as one command has read them. */
 const oldestTombstones = new WeakMap<Tree, { readonly index: number; readonly tombstones: Entry[] }>();
 
-/** When all groups together have too many, the one that adds a tombstone forgets its own. */
+/** Evicts a tree's oldest tombstones beyond its limit, which is lower while all groups together have too many. */
 export function limitTombstones(state: State, tree: Tree): void {
   const { counts, number } = tree.group;
   const allowed = () =>
@@ -184,7 +188,10 @@ export function limitTombstones(state: State, tree: Tree): void {
   }
 }
 
-/** The oldest events go first: of a group that has very many its own, else those of all groups. @param told the command's events. */
+/**
+ * Evicts the oldest events beyond the per-group limits, then beyond the global limit, after a command's events were
+ * added.
+ */
 export function limitEvents(state: State, told: readonly StateEvent[]): void {
   const { events, totals } = state;
   for (const id of new Set(told.map((event) => ('group_id' in event ? event.group_id : null)))) {

@@ -1,4 +1,5 @@
-// How rules 1 to 3 end a member's shares, a group and an account: file by file, in one command. Since rules 4, ../rules/groups/leaving.ts does that.
+// Removes a member's shares, a group or an account under rules 1 to 3: file by file, in one command. Since rules 4,
+// ../rules/groups/leaving.ts does this.
 
 import type { Transaction } from '../access/transaction.ts';
 import { byNameAndAge } from '../model/entries.ts';
@@ -10,13 +11,13 @@ import { makeMetadataRoom } from './count-limits.ts';
 
 export function endSharesSingly(tx: Transaction, group: Group, user: User): void {
   const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(tx.state, group, daemon) }));
-  // Copies of removed files first: a file that leaves now takes over who has the same content from before.
+  // Retired versions go first, since a file that is removed now inherits the sharers of its content's earlier versions.
   for (const { daemon, files } of shares)
     for (const file of files) if (file.retired > 0) endShare(tx, file, daemon, 'left');
   for (const { daemon, files } of shares) for (const file of files) endShare(tx, file, daemon, 'left');
 }
 
-/** The retired versions that the daemon shares in the group, and then the listed ones. */
+/** Returns the retired versions that the daemon shares in the group, followed by the current versions. */
 function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
   if (daemon.shareCount === 0) return [];
   state.settle();
@@ -27,17 +28,17 @@ function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
     .sort((a, b) => Math.sign(b.retired) - Math.sign(a.retired) || byNameAndAge(a, b));
 }
 
-/** A folder's files stay listed without a holder, until their group ends. */
+/** Removes all files of a group that is being deleted. Until then, a folder's files stay listed without a holder. */
 export function dropAllFiles(tx: Transaction, group: Group): void {
   for (const file of allFilesOf(tx.state, group)) dropFile(tx, file, 'last_share');
 }
 
-/** The listed ones, by name. */
+/** Returns the group's listed files, by name. */
 export function allFilesOf(state: State, { number }: Group): File[] {
   return (state.entries.select('feed', 'retired = 0 AND tree = ? AND kind = 0', number) as File[]).sort(byNameAndAge);
 }
 
-/** Passes the user's files, links and directories to the owners of their groups. */
+/** Reassigns the user's files, symlinks and directories to the owners of their groups. */
 export function bequeathAtOnce(state: State, user: User): void {
   const heirs = new Set<User>();
   for (const group of user.metadataBytes === 0 ? [] : state.groupsInOrder.items()) {

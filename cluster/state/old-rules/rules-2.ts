@@ -4,12 +4,12 @@ import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from '../base/limit
 import type { State } from '../model/state.ts';
 import { rememberDevice } from '../rules/accounts/accounts.ts';
 
-/** `state.version` is 2 already. */
+/** Migrates the state to rules 2. `state.version` is already 2. */
 export function beginRules2(state: State): void {
   if (state.limits.groupsPerUser === GROUPS_PER_USER_AT_FIRST) {
     state.limits = { ...state.limits, groupsPerUser: GROUPS_PER_USER_DEFAULT };
   }
-  // Waits that a wrong clock has made endless end here, and the table that strangers could fill.
+  // Clear the failed-login counters, which a wrong clock could make permanent and anyone could fill.
   for (const kind of ['user', 'address'] as const) {
     for (const failures of [...state.failures[kind].values()]) state.removeFailures(failures);
   }

@@ -1,4 +1,4 @@
-// What changes at the entry that brings rules 3: every group with files gets its tree.
+// The migration at the entry that enables rules 3: every group with files gets its tree.
 
 import {
   ENTRIES_TOTAL_NEW,
@@ -16,7 +16,7 @@ import { allFilesOf } from './leaving.ts';
 /** What release 0.3.0 gives a new cluster: files and metadata of one user, and entries in all. */
 const NEW_LIMITS_OF_RULES_3 = [1_000_000, 1024 ** 3, 2_000_000] as const;
 
-/** `state.version` is 3 or more already. @param before the rules until now. */
+/** Migrates the state to rules 3. `state.version` is already 3 or more. @param before the previous rules. */
 export function beginRules3(state: State, before: number): void {
   if (before === 1 && isUnused(state)) {
     const [filesPerUser, metadataPerUser, entriesTotal] = hasOldRules(state)
@@ -37,7 +37,7 @@ export function beginRules3(state: State, before: number): void {
   }
 }
 
-/** A new cluster begins under rules 1 and upgrades within seconds, perhaps after its first accounts were made. */
+/** Reports whether the cluster is new. It starts under rules 1 and upgrades within seconds, so it may have accounts. */
 function isUnused({ totals, limits, ownPolicy }: State): boolean {
   return totals.files === 0 && limits.filesPerUser === FILES_PER_USER_DEFAULT && ownPolicy === null;
 }

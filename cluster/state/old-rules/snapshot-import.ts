@@ -93,7 +93,10 @@ type VersionRow = readonly [
   number,
 ];
 
-/** Takes the chunks in order. @throws StateDamageError at the first one that is wrong, and is of no use after that. */
+/**
+ * Imports a snapshot's chunks, in order. Throws StateDamageError at the first invalid chunk, and is unusable
+ * afterwards.
+ */
 export class SnapshotImport {
   readonly #state: State;
   readonly #sha256: Sha256;
@@ -107,7 +110,7 @@ export class SnapshotImport {
   #rowsLeft: number | null = null;
   #hasEnded = false;
 
-  /** @param state an empty one. */
+  /** @param state must be empty. */
   constructor(state: State, sha256: Sha256) {
     this.#state = state;
     this.#sha256 = sha256;
@@ -116,7 +119,7 @@ export class SnapshotImport {
     this.#loaders = new Map([...released, ...this.#fileLoaders()].map((one) => [one.table, one]));
   }
 
-  /** @throws UnknownCommandError when a newer program wrote the snapshot. */
+  /** Imports the next chunk. @throws UnknownCommandError if a newer program wrote the snapshot. */
   push(chunk: Uint8Array, manifests: ManifestSource): void {
     if (this.#hasEnded) throw damaged('it goes on after its end');
     const document = read(() => documentOf(chunk));
@@ -290,7 +293,7 @@ export class SnapshotImport {
     ];
   }
 
-  /** The entry of a file waits for its version as a tombstone, which no quota or tally counts. */
+  /** Adds an entry. A file is added as a tombstone, which no quota or tally counts, until its version arrives. */
   #addEntry(groupId: string, path: string, fields: Partial<Entry> & Pick<Entry, 'kind' | 'revision' | 'stamp'>): void {
     const { group } = this.#found.tree(groupId);
     const { dir, leaf } = this.#placeOf(group, path);
@@ -331,7 +334,7 @@ export class SnapshotImport {
   }
 }
 
-/** The manifests that the versions in a chunk have, in hex. @throws StateDamageError */
+/** Returns the manifest hashes of the versions in a chunk, in hex. @throws StateDamageError */
 export function manifestsIn(chunk: Uint8Array): string[] {
   const document = read(() => documentOf(chunk));
   if (document[0] !== 'rows') return [];

@@ -1,4 +1,4 @@
-// The listings of codec/tracker/activity-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+// The listings of codec/tracker/activity-rpc.ts. As in queries.ts, each is read-only and checks the caller's rights.
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Activity, ActivityPage, ActivityQuery, RecentRow } from '../../../codec/tracker/activity-rpc.ts';
 import { isRetiredFrom, requireSession } from '../access/guards.ts';
@@ -11,15 +11,15 @@ import { ActivityReader } from './activity-reader.ts';
 import { PAGE_BYTES_MAX, ROW_BYTES_MAX } from './timeline-queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** Each row takes a few queries, and an event that the filter drops takes none. */
+/** Rows per page. Each takes a few queries, while an event that the filter drops takes none. */
 const PAGE_ROWS_MAX = 250;
 const PAGE_EXAMINED_MAX = 1_000;
 
-/** With the longest paths, they still fit a frame. */
+/** Rows in the list of recent changes. They fit in a frame even with the longest paths. */
 const RECENT_ROWS_MAX = 40;
-/** So that an import into one group does not hide the others. */
+/** Recent rows per group, so that an import into one group does not hide the others. */
 const RECENT_PER_GROUP_MAX = 10;
-/** The groups share it evenly. In a large team, most events are fetches. */
+/** Events examined per call, split evenly among the groups. In a large team, most events are fetches. */
 const RECENT_EXAMINED_MAX = 4_000;
 const FILE_CHANGES: ReadonlySet<string> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
 

@@ -1,5 +1,5 @@
-// Reads a group's events backwards, as changes to entries. An event has only the path of its time, so the tree's history
-// says which entry it was about. That joins the two events of a rename, and shows whether the file was purged since.
+// Reads a group's events backwards, as changes to entries. An event has only the path at its time, so its entry is
+// looked up in the tree's history. That pairs the two events of a rename, and shows whether the file was purged since.
 import { fileNameOfPath, lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import type { Entry } from '../model/entry.ts';
@@ -11,7 +11,7 @@ import { describeEvent } from './version-queries.ts';
 
 export interface Change {
   readonly event: HistoryEvent;
-  /** '' if it is about no entry. */
+  /** '' if the event concerns no entry. */
   readonly path: string;
   /** Of a rename: the old path. */
   readonly from: string | null;
@@ -34,12 +34,15 @@ export class ActivityReader {
     this.#events = state.events.before(group, before, after);
   }
 
-  /** Where another reader would go on; null at the end. */
+  /** The cursor for the next page; null at the end. */
   get next(): EventKey | null {
     return this.#last && this.#peek(0) ? keyOf(this.#last) : null;
   }
 
-  /** Newest first. @param wants a rename needs only one of its two events to pass. */
+  /**
+   * Yields the changes, newest first.
+   * @param wants a filter on events. Only one of a rename's two events needs to pass.
+   */
   *changes(examinedMax: number, wants: (event: HistoryEvent) => boolean): Generator<Change> {
     while (this.#examinedCount < examinedMax && this.#peek(0)) {
       const removal = this.#pairedRemoval();
@@ -83,7 +86,7 @@ export class ActivityReader {
     return move;
   }
 
-  /** The move of the directory that took this entry along, or else the entry's own. */
+  /** Returns the move of the outermost directory that carried this entry, or else the entry's own move. */
   #outermostMove(move: Change): Change {
     const { event } = move;
     const path = parentOf(move.path);
@@ -101,7 +104,7 @@ export class ActivityReader {
     return added.startsWith(`${path}/`) && pathOfFileName(removal.file) === from + added.slice(path.length);
   }
 
-  /** The second event from here, if the two may be a rename. */
+  /** Returns the event after the next, if the two may form a rename. */
   #pairedRemoval(): HistoryEvent | undefined {
     const added = this.#peek(0);
     const removal = added?.type === 'published' ? this.#peek(1) : undefined;
@@ -114,7 +117,10 @@ export class ActivityReader {
     return stateOfPath(this.#state, this.#group, path, revision);
   }
 
-  /** A file that came back from the Trash has a new id, and continues the versions of its name. */
+  /**
+   * Returns the change's entry as it is now. A file restored from the Trash has a new id, but continues its name's
+   * versions.
+   */
   #presentEntry({ event, path, subject }: Change): Entry | undefined {
     if (subject === null) return undefined;
     const { entries } = this.#state;
@@ -124,7 +130,10 @@ export class ActivityReader {
     return successor?.kind === 'file' && successor.origin <= event.version ? successor : undefined;
   }
 
-  /** A purge deletes a file's spans under all of its names, so an earlier event without a subject counts as purged. */
+  /**
+   * Reports whether the change's entry was purged since. A purge deletes a file's spans under all of its names, so an
+   * earlier event without a subject counts as purged.
+   */
   #isPurged({ event, path, subject }: Change): boolean {
     const { entries, purges } = this.#state;
     const group = this.#group;
@@ -144,7 +153,7 @@ export class ActivityReader {
     return this.#ahead[index];
   }
 
-  /** Only after `#peek` has shown it. */
+  /** Consumes the next event, which `#peek` must have returned. */
   #take(): HistoryEvent {
     this.#examinedCount++;
     this.#last = this.#ahead.shift()!;

@@ -1,11 +1,11 @@
-// Reads for operators, who hold the cluster key. Their answers come in pages, as in queries.ts.
+// Queries for the cluster admin. Results are paged, as in queries.ts.
 
 import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { nextOf, type PageParams } from './queries.ts';
 import { storedField } from './store-queries.ts';
 
-/** For operators: every person's account, by name. */
+/** Returns a page of all accounts except the store's, by name. */
 export function everyUser(state: State, { after, limit }: PageParams, nowMs: number) {
   const users = nextByName(state.users, after, limit);
   return {
@@ -25,12 +25,12 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
   };
 }
 
-/** Unix ms; null if it never was online. */
+/** Returns when the user was last online, in Unix ms; null if never. */
 export function lastSeenOf(state: State, user: User, nowMs: number): number | null {
   return user.onlineCount > 0 ? Math.max(state.now, nowMs) : user.seenAt || null;
 }
 
-/** For operators: every group, by name. */
+/** Returns a page of all groups, by name. */
 export function everyGroup(state: State, { after, limit }: PageParams) {
   const groups = state.groupsInOrder.page(after, limit);
   return {
@@ -46,7 +46,7 @@ export function everyGroup(state: State, { after, limit }: PageParams) {
   };
 }
 
-/** Sorts them all for each page: operators seldom ask, and nobody else lists users. */
+/** Returns the next page of users by name. Sorting all of them each time is acceptable for this rare query. */
 function nextByName(users: ReadonlyMap<string, User>, after: string | null, limit: number): User[] {
   const names = [...users.keys()].filter((id) => (after === null || id > after) && !users.get(id)!.isStore).sort();
   return names.slice(0, limit).map((id) => users.get(id)!);

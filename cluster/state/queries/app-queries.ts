@@ -1,4 +1,5 @@
-// What an app password opens (codec/tracker/app-rpc.ts). Anybody with the secret can ask the trackers directly, so they confine it, not the gateway.
+// Queries under an app password (codec/tracker/app-rpc.ts). Anyone with the secret can call the trackers directly, so
+// they enforce its scope, not the gateway.
 
 import { MtError } from '../../../codec/errors.ts';
 import { join, parentOf, pathProblem } from '../../../codec/group-path.ts';
@@ -14,7 +15,7 @@ import { lockRowOf } from '../tree/lock-records.ts';
 import { entryLike } from '../tree/similar-names.ts';
 import type { LinkScope } from './link-queries.ts';
 
-/** A use is logged this often. */
+/** The minimum interval between logged uses of an app password. */
 const USE_NOTED_MS = 3_600_000;
 /** How long a file counts as new. A file manager may create all files of a large copy before it fills the first. */
 const NEW_FILE_MS = 24 * 3_600_000;
@@ -27,7 +28,11 @@ export interface OpenApp {
   readonly revision: number;
 }
 
-/** @param secretHash in hex. @throws MtError BAD_CREDENTIALS, the same for a wrong, expired or ended one. */
+/**
+ * Authenticates an app password.
+ * @param secretHash in hex.
+ * @throws MtError BAD_CREDENTIALS, whether it is wrong, expired or revoked.
+ */
 export function requireApp(state: State, secretHash: string, elapsedMs: number, nowMs = 0): OpenApp {
   const app = state.appPasswords.get(secretHash);
   const isOver = app !== undefined && app.terms.endsAt > 0 && app.terms.endsAt <= elapsedMs;
@@ -36,7 +41,7 @@ export function requireApp(state: State, secretHash: string, elapsedMs: number, 
   throw new MtError('BAD_CREDENTIALS', 'This app password is wrong or has ended', 'Make a new one.');
 }
 
-/** @returns null if its directory is gone. */
+/** Resolves an app password's directory, or returns null if that is gone. */
 export function openApp(state: State, app: AppPassword): OpenApp | null {
   const { group, entry, revision } = app.terms;
   if (!state.isApplying) state.directories.limitCache();
@@ -46,7 +51,7 @@ export function openApp(state: State, app: AppPassword): OpenApp | null {
   return { app, root: directory.path, revision: Math.max(revision, directory.pathRevision) };
 }
 
-/** It reads as a link that shows the newest content of its directory. */
+/** Returns the app password's read scope, which equals that of a link to the newest content of its directory. */
 export function scopeOf({ app: { terms }, root, revision }: OpenApp): LinkScope {
   const { group, user: maker, fingerprint, secretHash: id } = terms;
   return { terms: { id, group, maker, fingerprint, mode: 'newest', path: root, isDirectory: true, revision } };
@@ -56,7 +61,7 @@ function mayWrite({ terms: { isWritable, group, user } }: AppPassword): boolean 
   return isWritable && group.members.get(user.id)?.isReader === false;
 }
 
-/** @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN if the app password is read-only or its user is a reader. */
 export function requireWritable(app: AppPassword): void {
   if (mayWrite(app)) return;
   const { isWritable, group } = app.terms;
@@ -64,7 +69,7 @@ export function requireWritable(app: AppPassword): void {
   throw new MtError('FORBIDDEN', message);
 }
 
-/** Whether the password has written the file's current version, and not long ago. */
+/** Reports whether this app password wrote the file's current version within NEW_FILE_MS. */
 export function isOwnNewFile(app: AppPassword, { writer, by, publishedAt }: Entry, nowMs: number): boolean {
   return writer === app.writer && by === app.terms.user.id && nowMs - publishedAt <= NEW_FILE_MS;
 }
@@ -89,7 +94,10 @@ export function appViewOf(state: State, { app, root }: OpenApp, nowMs: number): 
   };
 }
 
-/** The group's path. @param path below the password's directory. @throws MtError INVALID_NAME */
+/**
+ * Validates a path relative to the app password's directory, and returns its path in the group.
+ * @throws MtError INVALID_NAME
+ */
 export function pathBelow(root: string, path: string): string {
   const problem = pathProblem(path) ?? pathProblem(join(root, path));
   if (problem === null) return join(root, path);
@@ -114,7 +122,7 @@ export function statForApp(state: State, { app, root }: OpenApp, relative: strin
   };
 }
 
-/** Its row among its user's computers. */
+/** Returns the app password's row in the list of its user's computers. */
 export function appRowOf(state: State, app: AppPassword): TrackedComputer {
   const { user, group, fingerprint, name, firstPath, isWritable, expiresAt } = app.terms;
   const path = openApp(state, app)?.root ?? firstPath;

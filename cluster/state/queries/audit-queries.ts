@@ -7,7 +7,7 @@ import type { Session } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 
 const PAGE_ROWS_MAX = 500;
-/** Of the paths, which may be long. */
+/** A page's limit on the characters in paths and details, which may be long. */
 const PAGE_CHARACTERS_MAX = 64 * 1024;
 
 interface AuditParams {
@@ -19,7 +19,7 @@ interface AuditParams {
   readonly newest_first?: true | undefined;
 }
 
-/** @throws MtError NOT_LOGGED_IN, FORBIDDEN */
+/** Returns a page of the audit trail to an operator. @throws MtError NOT_LOGGED_IN, FORBIDDEN */
 export function listAudit(
   state: State,
   actor: Actor,

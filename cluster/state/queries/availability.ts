@@ -6,7 +6,10 @@ import { leftOf, type MissingPiecesOf } from './queries.ts';
 
 export type AvailabilityOf = (file: File | undefined) => Availability;
 
-/** For one read. The log still lists the holder of a single share whose file was edited, and only its heartbeat says that it has nothing. */
+/**
+ * Returns a memoising availability check, valid for one read. It uses heartbeats too, since the log still lists the
+ * holder of a single share whose file was edited.
+ */
 export function makeAvailabilityOf(missingPiecesOf: MissingPiecesOf): AvailabilityOf {
   // Most files of a directory have the same sharers, of whom there may be thousands.
   const onlineOf = new Map<SharerSet, readonly Sharer[]>();

@@ -1,5 +1,5 @@
-// Locates many files for one member. After a change, every member of a group asks for the same files, and most files have the same holders,
-// so neither is worked out twice.
+// Locates many files for one member. After a change, every member requests the same files, and most files have the same
+// holders, so both lookups are cached.
 import { toHex } from '../base/bytes.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
@@ -8,13 +8,16 @@ import type { State } from '../model/state.ts';
 import { fileInfo, fileMeant, type Located, locatedFor } from './locating.ts';
 import { type MissingPiecesOf, noMissingPieces } from './queries.ts';
 
-/** About 5 MiB. */
+/** The most cached versions: about 5 MiB. */
 const REMEMBERED_MAX = 5_000;
 
 /** Current versions, which every member may have, by group, hash and name. They are valid until the next command. */
 const remembered = new WeakMap<State, { readonly index: number; readonly files: Map<string, File> }>();
 
-/** @param daemon of a member of the group. @returns a function like `locateFile`, for use before the next command. */
+/**
+ * Returns a caching form of `locateFile`, valid until the next command.
+ * @param daemon must belong to a member of the group.
+ */
 export function batchLocator(state: State, group: Group, daemon: Daemon, missingPiecesOf: MissingPiecesOf) {
   const before = remembered.get(state);
   const files =

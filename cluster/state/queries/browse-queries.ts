@@ -1,5 +1,5 @@
-// The listing of a file manager (`browse` in codec/tracker/browse-rpc.ts). It selects a page by the sorted columns alone, and reads only that page's
-// rows whole. As in queries.ts, it checks who asks and changes nothing.
+// The file manager's listing (`browse` in codec/tracker/browse-rpc.ts). It selects a page by the sort columns alone,
+// and reads only that page's rows in full. As in queries.ts, it is read-only and checks the caller's rights.
 
 import {
   type EntryQuery,
@@ -22,7 +22,7 @@ import { copiesOf, type GroupParams, type MissingPiecesOf, noMissingPieces, seed
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** What one call ranks, at about 20 ms; and the names that it searches, at about as much. */
+/** The entries that one call ranks, and the names that it searches. Each takes about 20 ms. */
 export const RANKED_PER_CALL = 25_000;
 const SEARCHED_PER_CALL = 100_000;
 
@@ -41,7 +41,7 @@ type Value = number | string;
 
 /** The candidates of one call, by column. */
 interface Range {
-  /** As they are stored. */
+  /** In their stored form (`storedName`). */
   readonly names: string[];
   readonly areDirectories: number[];
   readonly values: Value[];
@@ -127,7 +127,10 @@ function childrenOf(state: State, directory: Place['dir'] | undefined, { order }
   return { names, areDirectories, values, dirs: names.map(() => directory.id), resume };
 }
 
-/** The entries whose last name may have one of the words. The feed's index has the names, so other rows are not read. */
+/**
+ * Returns the entries whose base name may contain a search term. The feed index has the names, so other rows are not
+ * read.
+ */
 function search(state: State, { number }: Group, { text, order }: EntryQuery, from: string | null): Range {
   const { storage } = state;
   const [revision = '', dir = '', name = ''] = from?.split('/') ?? [];

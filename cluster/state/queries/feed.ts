@@ -22,11 +22,11 @@ import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { grouped, paged } from '../storage/sequences.ts';
 
-/** With the longest ignore rules (192 KiB), a page still fits a frame. */
+/** The size limit of a page's changes. With the longest ignore rules (192 KiB), the page still fits in a frame. */
 const PAGE_BYTES_MAX = 272 * 1024;
-/** A change without its path and target. */
+/** The most bytes of a change, without its path and target. */
 const CHANGE_BYTES_MAX = 256;
-/** What a row that is left out counts against a page, which bounds the time of one call. */
+/** The bytes charged to a page for a skipped row, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
 /** Follows the revision in a cursor. A tracker of release 0.3.0 reads the rest as a path, and so repeats that revision from its start. */
 const CURSOR_MARK = '/\x01';
@@ -102,7 +102,7 @@ function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
       revision,
     };
   } catch {
-    return { ...first, revision }; // of an older tracker
+    return { ...first, revision }; // a cursor from an older tracker
   }
 }
 
@@ -172,12 +172,14 @@ function* expand(state: State, move: Move, start: Position): Generator<Item> {
 }
 
 interface Expansion {
-  /** The name of a directory that is or was in `parent`; null if it does not count as its child. */
+  /** Returns the name of a directory that is or was in `parent`, or null if it does not count as a child. */
   childName(child: Directory, parent: Directory): string | null;
   changeOf(entry: Entry, prefix: string): Change | null;
 }
 
-/** The rows of a directory, and then its children by number, so that a position stays valid whatever moves between two pages. */
+/**
+ * Yields a directory's rows, then its subdirectories by number, so that a position survives moves between two pages.
+ */
 function* subtree(
   state: State,
   expansion: Expansion,
@@ -209,7 +211,7 @@ function* subtree(
   }
 }
 
-/** Where a directory was just before a revision. */
+/** Returns where a directory was just before a revision. */
 function placeBefore(
   state: State,
   { id, row }: Directory,
@@ -231,7 +233,10 @@ function prefixBefore(state: State, dir: Directory, revision: number): string {
   return `${prefixBefore(state, state.directories.get(parent), revision)}${name}/`;
 }
 
-/** Null if the path exists, and so has a row of its own; or if it never could. @param tombstone saves a query if the path still leads to it. */
+/**
+ * Returns the removal of a path, or null if the path exists (and so has its own row) or is invalid.
+ * @param tombstone saves a query if the path still leads to it.
+ */
 function removalOf(state: State, group: Group, path: string, revision: number, tombstone?: Entry): Change | null {
   if (pathProblem(path) !== null) return null;
   const place = state.entries.place(group, path);
@@ -254,7 +259,7 @@ const REMOVAL: Change = {
   publisher: '',
 };
 
-/** An upper bound of its encoded size. */
+/** Returns an upper bound of a change's encoded size. */
 function bytesOf({ path, target, fallback_to, lost = [] }: Change): number {
   return CHANGE_BYTES_MAX + 3 * (path.length + target.length) + 24 * (lost.length + (fallback_to ? 1 : 0));
 }

@@ -12,7 +12,7 @@ export class FilePage<T extends { readonly hidden: boolean }> {
   readonly rows: T[] = [];
   readonly #reader: Reader;
   readonly #limit: number;
-  /** Rows beyond the first that long names count as. */
+  /** The extra rows charged for long names. */
   #extra = 0;
 
   constructor(reader: Reader, limit: number) {
@@ -32,7 +32,7 @@ export class FilePage<T extends { readonly hidden: boolean }> {
     if (row.hidden) this.#extra += rowsOfName(name) - 1;
   }
 
-  /** A page that is not full was the last one. */
+  /** Returns the cursor of the next page, or null if this page is not full and so is the last. */
   next(keyOf: (row: T) => string): string | null {
     return this.isFull && this.rows.length > 0 ? keyOf(this.rows.at(-1)!) : null;
   }

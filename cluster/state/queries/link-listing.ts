@@ -20,7 +20,7 @@ import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
 
-/** With the longest paths, a page fits a frame. */
+/** Links per page, which fits in a frame even with the longest paths. */
 const PAGE_LINKS_MAX = 100;
 /** The paths that one call reads, and that a listing checks of one link. */
 const PATHS_READ_MAX = 2_000;
@@ -135,7 +135,7 @@ function entryOf(state: State, link: Link): { id: number; is_directory: boolean 
   return { id: held.id, is_directory: held.kind === 'directory' || isBundle(state, link.terms.group, held, undefined) };
 }
 
-/** The link's file or bundle, or the paths at any depth below its directory. */
+/** Returns the paths that a link shows: its file or bundle, or everything below its directory. */
 function pathsShown(state: State, link: Link, from: string): Iterable<PathRecords> {
   const { group, path } = link.terms;
   const revision = revisionOf(link);

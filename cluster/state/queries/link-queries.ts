@@ -1,5 +1,6 @@
-// A visitor's reads through a link (codec/tracker/gateway-rpc.ts). They are the maker's, confined to the link: no other path, no other revision,
-// and no content but what the link shows. The gateway confines visitors too, but anybody with a secret can ask the trackers directly.
+// A visitor's queries through a link (codec/tracker/gateway-rpc.ts). They run as the link's maker, confined to the
+// paths, revisions and contents that the link shows. The gateway confines visitors too, but anyone with a secret can
+// call the trackers directly.
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
@@ -18,7 +19,7 @@ import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
 import { noMissingPieces } from './queries.ts';
 import { sourceOf } from './timeline-queries.ts';
 
-/** What confines a read: a link, or an app password in its form (app-queries.ts). */
+/** The scope that confines a read: a link, or an app password presented as a link (app-queries.ts). */
 export interface LinkScope {
   readonly terms: Pick<
     LinkTerms,
@@ -26,7 +27,7 @@ export interface LinkScope {
   >;
 }
 
-/** @throws MtError NO_SUCH_LINK */
+/** Returns the group's link with this id. @throws MtError NO_SUCH_LINK */
 export function requireLinkIn(state: State, group: Group, linkId: string): Link {
   const link = state.gateway.links.get(linkId);
   if (link?.terms.group === group) return link;
@@ -37,7 +38,11 @@ export function requireLinkIn(state: State, group: Group, linkId: string): Link 
   );
 }
 
-/** @param secretHash in hex. @throws MtError NO_SUCH_LINK, the same for a wrong, expired, revoked or suspended one. */
+/**
+ * Authenticates a link by its secret.
+ * @param secretHash in hex.
+ * @throws MtError NO_SUCH_LINK, whether it is wrong, expired, revoked or suspended.
+ */
 export function requireLink(state: State, secretHash: string, elapsedMs: number, nowMs = 0): Link {
   const link = findLink(state, secretHash, elapsedMs);
   if (link && !isPastDate(link.terms, nowMs)) return link;
@@ -54,7 +59,7 @@ export function noSuchLink(): MtError {
   return new MtError('NO_SUCH_LINK', 'This link does not exist or has ended', 'Ask its sender for a new one.');
 }
 
-/** @throws MtError NO_SUCH_LINK while the link's path has nothing of its kind. */
+/** Describes a link for its visitor. @throws MtError NO_SUCH_LINK while its path has no entry of the expected kind. */
 export function viewOf(state: State, link: Link): LinkView {
   const { id, maker, group, path, mode, revision, expiresAt, filesMax, bytesMax } = link.terms;
   requireTarget(state, link, revisionFor(link, null));
@@ -110,8 +115,8 @@ export function listLinkDirectory(
 }
 
 /**
- * How the maker locates a content of the link. With `newest`, that is any content that the path has had since the link was made, so that a
- * download outlives a new version.
+ * Returns the parameters for locating a link's content as its maker. Mode `newest` allows any content that the path has
+ * had since the link was created, so that a download survives a new version.
  * @throws MtError NO_SUCH_FILE, NO_SEEDERS
  */
 export function linkContent(state: State, link: LinkScope, fileName: string, hash: Uint8Array): ContentParams {
@@ -122,14 +127,14 @@ export function linkContent(state: State, link: LinkScope, fileName: string, has
   const shown = mode === 'fixed' ? [stateAt(records, revision)] : [records.now, ...records.spans];
   const held = shown.find((one) => one?.kind === 'file' && one.content === toHex(hash));
   if (!held) throw outside();
-  // A thinned history stands an older version in for the one that was shared.
+  // After thinning, the span holds an older version than the one that was shared.
   const isThinned = mode === 'fixed' && (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;
   const source = isThinned ? undefined : sourceOf(state, group, held);
   if (source === undefined) throw new MtError('NO_SEEDERS', 'No computer has this version any more');
   return { group_id: group.id, file_name: source.name, manifest_hash: hash };
 }
 
-/** @returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
+/** Checks that the link shows the path, and returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
 function requireShown(state: State, link: LinkScope, path: string, wanted: number | null): number {
   const { mode, path: root, isDirectory } = link.terms;
   const isInside = path === root || (isDirectory && isBelow(path, root) && pathProblem(path) === null);
@@ -145,7 +150,10 @@ function revisionFor({ terms }: LinkScope, wanted: number | null): number {
   return Math.max(terms.revision, terms.group.tree?.start ?? 0, Math.min(wanted ?? current, current));
 }
 
-/** A link to a file must not show a directory that has taken its name, nor follow a symbolic link. */
+/**
+ * Throws unless the link's path has an entry of the expected kind. A link to a file must not show a directory that has
+ * taken its name, nor follow a symlink.
+ */
 export function requireTarget(state: State, link: LinkScope, revision: number): void {
   if (hasTarget(state, link, revision)) return;
   // A fixed link loses its target only with the history.

@@ -22,10 +22,10 @@ export interface ContentParams extends FileParams {
   readonly manifest_hash?: Uint8Array | undefined;
 }
 
-/** What a download needs and what its ticket says. */
+/** A located file: what a download needs, and the claims for its ticket. */
 export interface Located {
   readonly file: FileInfo;
-  /** Online daemons that have it, whole or in part, but for the one that asks; PEERS_REPORTED_MAX at most. */
+  /** Up to PEERS_REPORTED_MAX online daemons with a complete or partial copy, excluding the caller. */
   readonly peers: PeerInfo[];
   readonly user_id: string;
   /** The group's epoch (codec/auth/ticket.ts). */
@@ -54,8 +54,8 @@ export function locatedFor(daemon: Daemon, file: File, missingPiecesOf: MissingP
 }
 
 /**
- * In which order a daemon is told of sharers. Of a crowd, whole copies come first, and both they and the rest begin behind the daemon's
- * own place in the list: when not all can be told, each daemon hears of others.
+ * Orders a file's sharers for reporting to a daemon. If there are too many, complete copies come first, and the list is
+ * rotated to start at the daemon's own position, so that each daemon gets different peers.
  */
 function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   const { size } = file.sharers;
@@ -65,12 +65,12 @@ function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   return new Set([...whole, ...around]);
 }
 
-/** The file, if the caller may have it. */
+/** Returns the file's metadata, if the caller may read it. */
 export function findFile(state: State, actor: Actor, params: ContentParams): FileInfo {
   return fileInfo(fileMeant(state, requireSession(state, actor).daemon, params));
 }
 
-/** The newest version, or the one that is named. */
+/** Returns the version named by number or hash, or else the newest, after checking the caller's access. */
 export function fileMeant(
   state: State,
   daemon: Daemon,

@@ -1,5 +1,5 @@
-// `list_past`: a group's directory moves, and then the earlier contents of its paths. With them, a daemon can foresee the answers of
-// `check_past` without naming a file of its own.
+// `list_past`: lists a group's directory moves, then the earlier contents of its paths. With these, a daemon can
+// compute the results of `check_past` without revealing its own file names.
 import type { PastPage, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
 import { lostMarksOf, marksOf, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
@@ -14,7 +14,7 @@ import { syncedGroup } from './tree-queries.ts';
 const ROWS_MAX = 1_000;
 /** A page ends with the row that exceeds this, and so fits a frame. */
 const PAGE_BYTES = 256 * 1024;
-/** An upper bound of what a row or a mark takes when encoded, apart from paths. */
+/** An upper bound of the encoded size of a row or a hash prefix, apart from paths. */
 const ITEM_BYTES = 24;
 const START: PastPosition = { phase: 'moves', revision: 0, dir: 0, name: '' };
 

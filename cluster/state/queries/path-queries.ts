@@ -1,4 +1,5 @@
-// Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
+// Queries on one path or directory at a revision (codec/tracker/path-rpc.ts). Each is read-only and checks the caller's
+// rights.
 
 import { fileNameOfPath, lastName, parentOf } from '../../../codec/group-path.ts';
 import { HOLDERS_REPORTED_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
@@ -20,7 +21,7 @@ import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from 
 import { totalsOf } from './totals.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** What a path that did not exist at the revision counts against a page, which bounds the time of one call. */
+/** The bytes charged to a page for a path that did not exist at the revision, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
 /** What `availability` and `sha1` add to a row. */
 const DETAIL_BYTES = 48;
@@ -31,7 +32,7 @@ interface PathParams extends GroupParams {
   readonly detailed?: boolean | undefined;
 }
 
-/** @returns null unless the read is detailed. */
+/** Returns the availability check for a detailed read, and null for any other. */
 export function detailsOf(
   { detailed }: Pick<PathParams, 'detailed'>,
   missingPiecesOf: MissingPiecesOf,
@@ -52,7 +53,7 @@ export function followPath(state: State, actor: Actor, params: PathParams) {
   return { revision, path, ...(similar !== undefined && similar !== path && { similar }) };
 }
 
-/** The entry at the path, or else the file, bundle or symlink among its ancestors. */
+/** Returns the entry at the path, or else the file, bundle or symlink among its ancestors. */
 export function entryIn(
   state: State,
   group: Group,

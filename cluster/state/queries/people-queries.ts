@@ -30,7 +30,7 @@ export function listOwnGroups(state: State, actor: Actor, { after, limit: asked 
   };
 }
 
-/** It shows nobody whom `list_members` would not show. */
+/** Returns a page of the users who share a group with the caller. It reveals nobody whom `list_members` would not. */
 export function listColleagues(state: State, actor: Actor, { after, limit }: PageParams) {
   const { daemon } = requireSession(state, actor);
   const found = new Set(daemon.user.id > (after ?? '') ? [daemon.user.id] : []);

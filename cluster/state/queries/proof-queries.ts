@@ -1,4 +1,5 @@
-// The read `locate_holders` (codec/tracker/proof.ts): whom a daemon can ask for fresh proof. It checks who asks and changes nothing.
+// The query `locate_holders` (codec/tracker/proof.ts), which finds the holders that can give a daemon fresh proof. It
+// is read-only and checks the caller's rights.
 
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { CONFIRMERS_MAX } from '../../../codec/tracker/tree-rpc.ts';

@@ -23,20 +23,23 @@ import { FormerDirectories, type FormerDirectory } from '../tree/former-director
 import { type GroupParams, membersGroup } from './queries.ts';
 import { deletedAt } from './trash.ts';
 
-/** The versions of one content that are searched for another path's. Current versions come first. */
+/** The most versions of one content that are examined for a use at another path. Current versions come first. */
 const TWINS_EXAMINED_MAX = 50;
-/** The paths of one step, which its preview may name twice each. */
+/** The total length of one step's paths. The preview may name each path twice. */
 const PATHS_LENGTH_MAX = 48 * 1024;
 
 /** What is known of one deleted path. */
 export interface PurgedPlace {
   readonly path: string;
   readonly versions: readonly File[];
-  /** Of the files and links that ended here, also under their earlier names. Those of an entry that moved away stay with that entry. */
+  /**
+   * The spans of the files and symlinks that were deleted here, including their earlier names. An entry that moved away
+   * keeps its spans.
+   */
   readonly spans: readonly Span[];
   /** Each content with a path that it had, as in the table `purges`. */
   readonly contents: readonly { readonly hash: string; readonly path: string }[];
-  /** Whether it ever was a file or a link. */
+  /** Whether the path ever was a file or a symlink. */
   readonly isFile: boolean;
 }
 
@@ -47,7 +50,7 @@ export interface PurgePlan {
   readonly next: string | null;
 }
 
-/** @throws MtError NOT_OWNER, FILE_EXISTS, SNAPSHOT_EXISTS, NO_SUCH_FILE, FORBIDDEN */
+/** Plans one step of a purge. @throws MtError NOT_OWNER, FILE_EXISTS, SNAPSHOT_EXISTS, NO_SUCH_FILE, FORBIDDEN */
 export function planPurge(state: State, group: Group, user: User, { path, from }: Payloads['purge']): PurgePlan {
   requirePeopleRules(state, 'Purging');
   requireOwner(group, user);
@@ -89,7 +92,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   return { places, files: places.filter(({ isFile }) => isFile).length, versions, next };
 }
 
-/** A version with this content that is not at or below `root`. */
+/** Returns a version with this content that is not at or below `root`, if it finds any. */
 export function twinOutside(state: State, group: Group, hash: string, root: string): File | undefined {
   let examined = 0;
   for (const twin of state.entries.withContent(group, hash)) {
@@ -112,7 +115,10 @@ function requireRemoved(state: State, group: Group, path: string): void {
   );
 }
 
-/** A renamed directory takes its deleted files along, so a purge of its old name would delete nothing. */
+/**
+ * Throws if the path is a renamed directory's old name. Its deleted files moved with it, so the purge would delete
+ * nothing.
+ */
 function requireNotRenamed(state: State, group: Group, path: string): void {
   const place = state.entries.place(group, path);
   for (const { kind, id } of place ? state.spans.at(place) : []) {
@@ -171,7 +177,10 @@ function pathOf(state: State, { dir, name }: Span): string {
   return state.directories.get(dir).prefix + name;
 }
 
-/** A span's own flag `pinned` outlasts its snapshot for a while. @throws MtError SNAPSHOT_EXISTS */
+/**
+ * Throws SNAPSHOT_EXISTS if a snapshot contains one of the spans. `pinned` alone is not enough, since it outlasts its
+ * snapshot for a while.
+ */
 function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly Span[], isCopy = false): void {
   const pinned = spans.filter((span) => span.pinned);
   const contains = ({ revision }: TreeSnapshot): boolean =>
@@ -211,7 +220,10 @@ export function checkPurged(
   return { verdicts };
 }
 
-/** Whether a purged content, which may be a bundle, had the path of a directory above, also before one of its own parents was renamed. */
+/**
+ * Reports whether a content, possibly a bundle, was purged at an ancestor of the path, following renames of its
+ * parents.
+ */
 function isInPurgedBundle(state: State, group: Group, directories: FormerDirectories, path: string): boolean {
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
     const later = directories.at(parentOf(above)).map(({ dir }) => dir.prefix + lastName(above));
@@ -220,7 +232,10 @@ function isInPurgedBundle(state: State, group: Group, directories: FormerDirecto
   return false;
 }
 
-/** A lost content may have been purged under its file's later name, when only its mark was left. */
+/**
+ * Reports whether the content was purged from this entry. A lost content may have been purged under its file's later
+ * name, when only its hash prefix was left.
+ */
 function isPurgedFrom({ purges }: State, { group, path, past }: Entry, hash: string): boolean {
   return purges.timeAt(group, hash, path) > 0 || (hasLost(past, hash) && purges.hasContent(group, pastMarkOf(hash)));
 }
@@ -231,7 +246,10 @@ interface Origin {
   readonly leftAtMs: number;
 }
 
-/** Where a forgotten version may belong: to the places that remember its content, or else to any that has had the path. */
+/**
+ * Returns the entries to which an expired version may belong: those whose past has its content, or else all that have
+ * had the path.
+ */
 function originsOf(state: State, parents: readonly FormerDirectory[], leaf: string, hash: string): Origin[] {
   const all = parents.flatMap(({ dir, leftAtMs }) => {
     const entry = state.entries.current({ dir, leaf });
@@ -241,7 +259,10 @@ function originsOf(state: State, parents: readonly FormerDirectory[], leaf: stri
   return certain.length > 0 ? certain : all;
 }
 
-/** Unix ms of the latest purge that covered the origin: of `path` before it left, or of its present path since it arrived. Else 0. */
+/**
+ * Returns the time of the latest purge that covered the origin, in Unix ms, or 0: a purge of `path` before the entry
+ * left it, or of its present path since it arrived.
+ */
 function purgeTimeOf({ purges, revisions }: State, { entry, leftAtMs }: Origin, path: string): number {
   const { group, dir } = entry;
   const before = purges.timeOf(group, path);
@@ -250,7 +271,7 @@ function purgeTimeOf({ purges, revisions }: State, { entry, leftAtMs }: Origin, 
   return Math.max(before < leftAtMs ? before : 0, hadArrived ? since : 0);
 }
 
-/** Whether a version of any path has the content, or a snapshot. */
+/** Reports whether any version or snapshot has the content. */
 function isUsed(state: State, group: Group, hash: string): boolean {
   const [version] = filesWith(state, group, hash);
   return version !== undefined || state.spans.isPinned(group, hash);

@@ -7,10 +7,10 @@ import type { State } from '../model/state.ts';
 /** A computer that has been offline for longer is not expected to fetch uploads. */
 const ABSENT_MS_MAX = 30 * DAY_MS;
 
-/** Whether the daemon of this session has said that it runs on the server. */
+/** Reports whether a session's daemon claims to run on the server. */
 export type IsServer = (session: string) => boolean;
 
-/** The ids of the groups that some computer syncs or keeps. */
+/** Returns the ids of the groups that some computer syncs or keeps. */
 export function syncedGroups(state: State): string[] {
   const ids = new Set<string>();
   for (const { daemon, online } of state.sessions.values()) {
@@ -21,12 +21,18 @@ export function syncedGroups(state: State): string[] {
   return [...ids];
 }
 
-/** Nobody edits a keeper's files, so a replaced version always reaches its archive. */
+/**
+ * Reports whether the daemon has a receive-only folder of the group. Nobody edits its files, so a replaced version
+ * always reaches its archive.
+ */
 export function isKeeper({ folders }: Daemon, group: Group): boolean {
   return folders.some((folder) => folder.group === group && folder.mode === 'receive');
 }
 
-/** Whether a holder keeps a file available when members switch their computers off. A spool gives its copy up to the first receiver. */
+/**
+ * Returns a check of whether a holder keeps a file available when members switch their computers off. A spool evicts
+ * its copy once the first receiver has the file.
+ */
 export function makeStaysOn(group: Group, isServer: IsServer): (holder: Daemon) => boolean {
   const staysOn = (daemon: Daemon): boolean =>
     daemon.session?.online === true && (isKeeper(daemon, group) || isServer(daemon.session.id));

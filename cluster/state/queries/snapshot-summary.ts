@@ -31,7 +31,10 @@ export class SnapshotSummary {
     return this.#holders?.length ?? 0;
   }
 
-  /** The tree may change between two calls, and a checkpoint may replace the state. @returns the listing's lines for the next paths. */
+  /**
+   * Returns the listing's lines for the next paths. Between two calls the tree may change, and a checkpoint may replace
+   * the state.
+   */
   read(state: State, pathCount: number): string {
     const { revision } = this.#snapshot;
     const { group } = this.#snapshot.tree;

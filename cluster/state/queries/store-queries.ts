@@ -7,26 +7,29 @@ import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import type { StoreAccount } from '../model/store-records.ts';
 
-/** Undefined for a group that is no team, and under earlier rules. A seat counts only while the store has a computer. */
+/**
+ * Returns whether the store keeps a group; undefined for a non-team group and under earlier rules. The store's
+ * membership counts only while it has a session.
+ */
 export function storedOf({ version }: State, { tree, storeMember, storeChoice }: Group): Stored | undefined {
   if (version < RULES_SINCE.store || !tree?.team) return undefined;
   if (storeChoice?.isDeclined) return 'off';
   return storeMember !== null && storeMember.user.sessionCount > 0 ? 'on' : 'waiting';
 }
 
-/** The field `stored` of a listing, where it applies. */
+/** Returns the field `stored` of a listing, where it applies. */
 export function storedField(state: State, group: Group): { stored?: Stored } {
   const stored = storedOf(state, group);
   return stored ? { stored } : {};
 }
 
-/** The holders without the daemon that shares the store's computer, if the store is among them. */
+/** Removes the daemon on the store's computer from the holders, if the store is among them. */
 export function onePerComputer(holders: readonly Daemon[]): readonly Daemon[] {
   const beside = holders.find(({ user }) => user.isStore)?.user.store?.beside;
   return beside ? holders.filter(({ user, fingerprint }) => user.isStore || fingerprint !== beside) : holders;
 }
 
-/** How many computers have a complete copy. */
+/** Counts the computers that have a complete copy. */
 export function computersWith(store: StoreAccount | null | undefined, sharers: SharerSet): number {
   if (!store?.beside || sharers.completeCount < 2) return sharers.completeCount;
   return onePerComputer(sharers.values().flatMap(({ daemon, complete }) => (complete ? daemon : []))).length;

@@ -1,4 +1,4 @@
-// Reads of a tree's earlier states, in the shapes of codec/tracker/rewind-rpc.ts. Each checks who asks and changes nothing.
+// Queries on a tree's earlier states (codec/tracker/rewind-rpc.ts). Each is read-only and checks the caller's rights.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -36,7 +36,7 @@ import { mayEdit } from '../tree/versions.ts';
 import type { GroupParams } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** A page fits a frame, and takes a few milliseconds even if no path on it has changed. */
+/** Page limits. A page fits in a frame, and takes a few milliseconds even if no path on it has changed. */
 export const PAGE_BYTES_MAX = 272 * 1024;
 export const ROW_BYTES_MAX = 192;
 const PAGE_PATHS_MAX = 2_000;
@@ -48,8 +48,9 @@ function isSameState(a: PathState | null, b: PathState | null): boolean {
 }
 
 /**
- * A version that has this content and a complete copy, under this name if there is one.
- * @param isForPath the copy must be available under this name. Only a daemon with a folder serves a content under another name than its own.
+ * Returns a version with this content and a complete copy, preferably under the same name.
+ * @param isForPath the copy must be available under this name. Only a daemon with a folder serves a content under other
+ * names.
  */
 export function sourceOf(state: State, group: Group, held: PathState, isForPath = false): File | undefined {
   const { path, content, entry } = held;
@@ -67,7 +68,7 @@ export function sourceOf(state: State, group: Group, held: PathState, isForPath 
   return undefined;
 }
 
-/** Whether a file's content is a directory that was shared as one item. @param source a version with that content, if one is at hand. */
+/** Reports whether a file's content is a bundle. @param source a version with that content, if already known. */
 export function isBundle(state: State, group: Group, { content }: PathState, source: File | undefined): boolean {
   const [file] = source ? [source] : filesWith(state, group, content);
   return (file?.treeSize ?? null) !== null;
@@ -83,7 +84,7 @@ export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot
   );
 }
 
-/** @param nowMs by the cluster's clock. */
+/** Resolves a snapshot name, revision or time to a revision. @param nowMs by the cluster's clock. */
 export function resolveMoment(state: State, actor: Actor, params: GroupParams & { moment: Moment }, nowMs = state.now) {
   const group = syncedGroup(state, actor, params.group_id);
   const { moment } = params;
@@ -109,7 +110,7 @@ export function resolveMoment(state: State, actor: Actor, params: GroupParams & 
   };
 }
 
-/** @throws MtError INVALID_ARGUMENT unless the whole tree at this revision is known. */
+/** Throws INVALID_ARGUMENT unless the whole tree at this revision is known. */
 export function requireKnown(group: Group, revision: number): void {
   const { id, tree } = group;
   const current = tree?.revision ?? 0;
@@ -163,7 +164,7 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
   return { differences, next: null };
 }
 
-/** The scope's own path, and those below it that may have changed. */
+/** Yields the records of the scope's own path, and of the paths below it that may have changed. */
 function* recordsInScope(
   state: State,
   group: Group,
@@ -184,7 +185,10 @@ function* recordsInScope(
   yield* pathsOf(state, scope, window, after ?? '');
 }
 
-/** If the path did not exist at the revision: its entry, or else its nearest ancestor's, that had another name then. */
+/**
+ * Returns the entry of the path or its nearest ancestor that had another name at the revision, if the path did not
+ * exist then.
+ */
 function entryToFollow(state: State, group: Group, path: string, revision: number): Entry | undefined {
   for (let above = path; above !== '' && stateOfPath(state, group, above, revision) === null; above = parentOf(above)) {
     const entry = state.entries.at(group, above);
@@ -219,7 +223,7 @@ function differenceOf(state: State, caller: Caller, records: PathRecords, params
   return { path, ...revisions, now: brief(now), before: brief(before), verdict };
 }
 
-/** A mistyped path or user must not pass for "nothing has changed". */
+/** Throws if the path or user is unknown, so that a typo is not reported as "nothing has changed". */
 function requireScope(state: State, group: Group, { path, by, revision }: DifferenceParams): void {
   const { id, tree } = group;
   const wasKnown = (known: string): boolean =>
@@ -243,7 +247,9 @@ function requireScope(state: State, group: Group, { path, by, revision }: Differ
   );
 }
 
-/** The revision before the user's last run of changes at this path after `start`. Null if the user made none. */
+/**
+ * Returns the revision before the user's last run of changes at this path after `start`, or null if the user made none.
+ */
 function goalWithout({ now: entry, spans }: PathRecords, user: string, start: number) {
   const steps: { revision: number; by: string; state: PathState | null; isExact: boolean }[] = [];
   for (const [index, span] of spans.entries()) {
@@ -267,7 +273,10 @@ function goalWithout({ now: entry, spans }: PathRecords, user: string, start: nu
   return { revision: other?.revision ?? start, isOverridden: last < changes.length - 1 };
 }
 
-/** So that a rewind that cannot be completed changes nothing. The log checks each path again. */
+/**
+ * Throws if the caller may not rewind the path, so that a rewind that cannot complete changes nothing. The log checks
+ * each path again.
+ */
 function requireRight({ group, daemon }: Caller, path: string, now: PathState | null, source: File | null): void {
   const entry = now?.entry;
   const refusal =

@@ -15,14 +15,17 @@ import type { GroupParams } from './queries.ts';
 import { computersWith } from './store-queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** @param directory undefined for one that has nothing. */
+/**
+ * Returns a directory's file count, size and least number of copies.
+ * @param directory undefined for an empty directory.
+ */
 export function totalsOf(state: State, directory: Directory | undefined): DirectoryTotals {
   const tallies = fileTallies(state, directory);
   const copies = tallies.reduce((least, tally) => Math.min(least, copiesIn(state, tally)), Number.POSITIVE_INFINITY);
   return { ...sumOf(tallies), copies: tallies.length === 0 ? null : copies };
 }
 
-/** The read `directory_totals`. */
+/** Handles the query `directory_totals`. */
 export function directoryTotals(
   state: State,
   actor: Actor,
@@ -67,7 +70,7 @@ export function directoryTotals(
   };
 }
 
-/** Those of current versions. */
+/** Returns a directory's tallies of current files. */
 export function fileTallies(state: State, directory: Pick<Directory, 'id'> | undefined): Tally[] {
   return directory ? state.tallies.of(directory).filter(({ kind }) => kind === 'file') : [];
 }

@@ -24,13 +24,13 @@ import { syncedGroup } from './tree-queries.ts';
 /** The rows and directories that one call examines, at about 20 ms. */
 const EXAMINED_MAX = 2_000;
 const PAGE_BYTES_MAX = 384 * 1024;
-/** A deleted entry without its paths. */
+/** The most bytes of a deleted entry's row, without its paths. */
 const DELETED_BYTES_MAX = 160;
 
 /** Up to this many tombstones and versions, their directories are looked up, at about 1 µs a row. With more, every directory is read. */
 const INDEXED_ROWS_MAX = 30_000;
 
-/** Each costs up to a page of work. */
+/** The most later paths of a moved directory that are searched. Each costs up to a page of work. */
 const LATER_PATHS_MAX = 3;
 
 interface DeletedPage {
@@ -48,7 +48,10 @@ interface Named {
 /** Some directories, by their parent's id. */
 type Children = ReadonlyMap<number, ReadonlySet<Directory>>;
 
-/** @param only the directories to enter; null for all. */
+/**
+ * Returns a walk over the rows that `rowsIn` selects, by flat name.
+ * @param only the directories to enter; null for all.
+ */
 function walkOver(
   state: State,
   rowsIn: (dir: Directory, from: string) => Iterable<Entry>[],
@@ -70,7 +73,7 @@ function walkOver(
   };
 }
 
-/** As `allFlatBranches`. */
+/** Like `allFlatBranches`, but limited to `children`. */
 function branchesAmong(children: Children, parents: readonly Directory[], from: string) {
   const keyOf = ({ name }: Directory): string => `${name}\u2215`;
   const sorted = parents.map(({ id }) =>
@@ -81,7 +84,9 @@ function branchesAmong(children: Children, parents: readonly Directory[], from: 
   return mapped(grouped(sorted, keyOf), (named): readonly [string, Directory[]] => [named[0]!.name, named]);
 }
 
-/** The directories that have something deleted in or below them. @returns null if finding them would cost more than a page. */
+/**
+ * Returns the directories with something deleted in or below them, or null if finding them would cost more than a page.
+ */
 export function directoriesWithDeleted(state: State, { counts, number }: Group): Children | null {
   if (counts.tombstones + counts.versions > INDEXED_ROWS_MAX) return null;
   const ids = state.storage.query(DIRECTORIES_WITH_DELETED, number, number, EXAMINED_MAX + 1) as [number][];
@@ -94,7 +99,7 @@ export function directoriesWithDeleted(state: State, { counts, number }: Group):
   return children;
 }
 
-/** Removed files whose name is free, each as the newest version that somebody has. */
+/** Returns a page of the removed files whose name is free, each as its newest version that has a copy. */
 export function listRemoved(
   state: State,
   actor: Reader,
@@ -111,7 +116,7 @@ export function listRemoved(
     : walk(source, [state.directories.topOf(group)], '', after ?? '')) {
     if (name === after) continue;
     if (page.isFull) break;
-    // Most names may be taken again. A page may be short then, and the next one goes on behind it.
+    // Most names may be in use again, so stop early with a short page. The next page resumes here.
     if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, missingPiecesOf), next: last };
     examined += 1 + rows.length;
     last = name;
@@ -142,7 +147,10 @@ function isEmpty({ files, others, resume }: DeletedPage): boolean {
   return files.length + others.length === 0 && resume === null;
 }
 
-/** Where the directories are now that were at this path, or else the path in those that were its parent. Latest first. */
+/**
+ * Returns the present paths of the directories that once had this path, then of this name in its former parents. Latest
+ * first.
+ */
 function laterPathsOf(state: State, group: Group, path: string): string[] {
   const staysAt = (former: string) => narrow(state, wholeTree(state, group), former, since(0)).stays;
   const latestFirst = (former: string) => [...staysAt(former)].sort((a, b) => b.until - a.until);
@@ -198,8 +206,9 @@ function deletedPage(
 }
 
 /**
- * The tombstones at and below a path, and the versions with which files were removed.
- * @param only the directories to enter. A rule must enter all, because the number of its steps is part of the log's rules.
+ * Yields the tombstones at and below a path, and the versions with which files were removed.
+ * @param only the directories to enter. A rule must enter all, because the number of its steps is part of the log's
+ * rules.
  */
 export function* deletedAt(
   state: State,
@@ -225,7 +234,10 @@ export function* deletedAt(
   yield* walk(source, dirs, path === '' ? '' : `${name}\u2215`, from);
 }
 
-/** The last state of the entry whose removal left this tombstone. Undefined if that entry moved away, or is forgotten. */
+/**
+ * Returns the last span of the entry whose removal left this tombstone; undefined if the entry moved away or has
+ * expired.
+ */
 function removalAt(state: State, tombstone: Entry): Span | undefined {
   const { dir, leaf, group, revision } = tombstone;
   const span = state.spans.table.first(
@@ -239,7 +251,10 @@ function removalAt(state: State, tombstone: Entry): Span | undefined {
   return state.spans.ofEntry(group, span.id, Number.MAX_SAFE_INTEGER)?.rowid === span.rowid ? span : undefined;
 }
 
-/** A directory that went together with its last entries comes back with those, and not if they only moved. */
+/**
+ * Reports whether a removed directory was already empty. Otherwise it is restored with its last entries, or not at all
+ * if they only moved.
+ */
 function wasEmpty(state: State, tombstone: Entry): boolean {
   const directory = directoryAt(state, tombstone);
   const condition = 'stage = 1 AND tree = ? AND revision = ? AND dir = ? LIMIT 1';
@@ -249,7 +264,7 @@ function wasEmpty(state: State, tombstone: Entry): boolean {
   );
 }
 
-/** The outermost of a directory and its ancestors that the group no longer has. */
+/** Returns the outermost of a directory and its ancestors that the group no longer has. */
 function missingAncestor(state: State, group: Group, path: string, known: Map<string, string | null>): string | null {
   if (!known.has(path)) {
     const exists = path === '' || state.entries.at(group, path) !== undefined;
@@ -258,7 +273,7 @@ function missingAncestor(state: State, group: Group, path: string, known: Map<st
   return known.get(path)!;
 }
 
-/** One log entry has one author, so any event at the index of the removal names the user. */
+/** Returns who removed a file. A log entry has one author, so any event at the removal's index names that user. */
 function removerOf(state: State, { group, retired }: File): string | null {
   return (
     state.events.table.first('age', 'tree = ? AND log_index = ? ORDER BY position LIMIT 1', group.number, retired)

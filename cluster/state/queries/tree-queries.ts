@@ -1,4 +1,4 @@
-// The reads of a synced folder, in the shapes of codec/tracker/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+// A synced folder's queries (codec/tracker/tree-rpc.ts). Each is read-only and checks the caller's rights.
 
 import { lastName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
@@ -21,7 +21,10 @@ import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
 import { type GroupParams, leftOf, membersGroup, noMissingPieces } from './queries.ts';
 
-/** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
+/**
+ * Returns a page of the change feed, without `epoch`, which the state does not know.
+ * @param rowsMax cuts a page short.
+ */
 export function changes(
   state: State,
   actor: Actor,
@@ -34,7 +37,7 @@ export function changes(
   const { role, joined: memberSince } = requireMember(group, daemon);
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
   const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
-  // The store gives back any member's lost file.
+  // The store may republish any member's lost file.
   const ofStore = daemon.user.isStore && { everyone_edits: true };
   const settings = request.after === null ? { ...settingsOf(group), ...rights, ...ofStore } : null;
   return {
@@ -68,7 +71,7 @@ export function checkPast(state: State, actor: Actor, params: GroupParams & { re
     const hex = hash === null ? NO_CONTENT : toHex(hash);
     const purgedAt = state.purges.timeAt(group, hex, path);
     if (purgedAt > 0) return purgedAt >= listed_at;
-    // A revision of the same millisecond may be the next one, which the asker has not seen.
+    // A revision of the same millisecond may be the next one, which the caller has not seen.
     const superseded = listed_at === 0 ? 0 : state.revisions.madeBefore(group, listed_at);
     return directories.at(parentOf(path)).some(({ dir, leftAtMs }) => {
       // The content came to the path after this directory had left it, as in a copy.
@@ -94,7 +97,7 @@ export function checkPast(state: State, actor: Actor, params: GroupParams & { re
   return { past };
 }
 
-/** For a content that has left its path: whether its last version was lost under another name. */
+/** Reports whether a content that has left its path was later lost under another name. */
 function isLostElsewhere(state: State, group: Group, hash: string): boolean {
   let last: File | undefined;
   for (const file of filesWith(state, group, hash)) {
@@ -144,13 +147,16 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupP
   const group = syncedGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const folder = state.folders.get({ group, daemon, id });
-  // A keeper that made room for others while it was logged out becomes one again by a commit.
+  // A keeper whose record was evicted while it was logged out registers again with a commit.
   if (folder === undefined || (receives(folder.mode) && !state.keepers.get(group, daemon))) return { folder: null };
   const { token, mode, name, applied, state: own, versions } = folder;
   return { folder: { token, mode, name, applied, ...(own && { state: own }), ...(versions > 0 && { versions }) } };
 }
 
-/** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */
+/**
+ * Lists the computers that receive a group's files, each of which has a keeper record.
+ * @param nowMs reported as `last_seen` for online computers.
+ */
 export function listDevices(state: State, actor: Actor, { group_id }: GroupParams, nowMs = state.now) {
   const group = syncedGroup(state, actor, group_id);
   const caller = requireSession(state, actor).daemon;

@@ -12,18 +12,18 @@ import { ActivityReader, type Change } from './activity-reader.ts';
 import { sourceOf } from './timeline-queries.ts';
 import { syncedGroup } from './tree-queries.ts';
 
-/** One entry around a change. */
+/** The context for undoing one change to one entry. */
 interface Undo {
   readonly state: State;
   readonly group: Group;
-  /** Of the change. */
+  /** The revision of the change. */
   readonly revision: number;
   readonly subject: PathState;
-  /** Undefined if it is deleted now. */
+  /** The entry now; undefined if it is deleted. */
   readonly entry: Entry | undefined;
 }
 
-/** @throws MtError FILE_EXISTS, NO_SUCH_FILE, NO_SEEDERS */
+/** Returns the revert that undoes one change. @throws MtError FILE_EXISTS, NO_SUCH_FILE, NO_SEEDERS */
 export function planUndo(state: State, actor: Actor, { group_id, key, at }: ChangeParams): UndoPlan {
   const group = syncedGroup(state, actor, group_id);
   const reader = new ActivityReader(state, group, { ...key, position: key.position + 1 });
@@ -66,7 +66,7 @@ function remove(undo: Undo): UndoPlan {
   };
 }
 
-/** A later rename stays. */
+/** Plans a return to the previous version. A later rename is kept. */
 function earlierVersion(undo: Undo): UndoPlan {
   const { path, pathRevision, id } = requireSameContent(undo);
   requireEarlierContent(undo, path);
@@ -83,8 +83,9 @@ function restore(undo: Undo): UndoPlan {
 }
 
 /**
- * Within one directory, the revert names the entry's present revision, so later edits stay. Into another it names the revision at
- * which the entry was there, because anything else would end that directory's links and app passwords (replacements.ts).
+ * Plans the undo of a move. Within one directory, the revert names the entry's present revision, so later edits are
+ * kept. Across directories it names the revision at which the entry was there, since any other would revoke that
+ * directory's links and app passwords (replacements.ts).
  */
 function moveBack(undo: Undo): UndoPlan {
   const entry = requireSamePlace(undo);
@@ -142,7 +143,10 @@ function requireEarlierContent(undo: Undo, path: string): void {
   throw new MtError('NO_SEEDERS', `No computer has the earlier content of "${path}" any more`);
 }
 
-/** The entry at a revision, with the path that its place has today. A thinned state's stand-in will not do. */
+/**
+ * Returns the entry's exact state at a revision, under the path that its place has today. Throws if that state was
+ * thinned out.
+ */
 function exactState({ state, group, subject, entry }: Undo, revision: number): PathState {
   if (entry && entry.revision <= revision) return stateOf(entry, entry.path);
   const span = state.spans.ofEntry(group, subject.id, revision);

@@ -42,7 +42,7 @@ export const accountRules = {
     }
     requireRoomForUser(tx.state);
     addUser(tx, user_id, password);
-    // Its login follows in another entry, and could have no other proof.
+    // Trust this device: the login follows in another entry, and could have no other second factor.
     if (tx.state.policy.requiresSecondFactor) {
       rememberDevice(tx.state, tx.state.daemonOf(tx.state.users.get(user_id)!, tx.actor.fingerprint!));
     }
@@ -51,7 +51,7 @@ export const accountRules = {
 
   login: (tx, payload) => logIn(tx, payload, payload.login_code?.id),
 
-  /** Always an error: it was one. */
+  /** Counts a failed login, and always throws. */
   login_failed(tx, { user_id, remote, invitation_id: invitationId, visitor }) {
     const attempt = { userId: user_id, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor };
     requireNotThrottled(tx.state, attempt);
@@ -74,7 +74,10 @@ export const accountRules = {
     return {};
   },
 
-  /** Computers' sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. Browsers' end, and app passwords. */
+  /**
+   * Changes the password, which revokes browser sessions and app passwords. Computers' sessions stay, since they are
+   * bound to their daemons' keys; revoke_session revokes those.
+   */
   change_password(tx, payload) {
     const { user } = tx.session().daemon;
     const { gateway, proof } = tx.session();
@@ -95,9 +98,9 @@ export const accountRules = {
 } satisfies Partial<Rules>;
 
 /**
- * The one way to a session of a person's account.
- * @param invitationId of the invitation or login code whose secret was shown.
- * @param isNew this entry has created the account, which then needs no second proof.
+ * Creates a session. Every login to a person's account goes through here.
+ * @param invitationId the invitation or login code whose secret was presented.
+ * @param isNew this entry created the account, which then needs no second factor.
  */
 export function logIn(
   tx: Transaction,
@@ -144,14 +147,14 @@ export function logIn(
   return { session: session.id, epoch: session.epoch };
 }
 
-/** The name must be free. */
+/** Creates an account. The name must be free. */
 export function addUser(tx: Transaction, userId: string, password: PasswordHash): void {
   tx.by = userId;
   tx.state.addUser(new User(userId, tx.now, storedPassword(password, tx.index)));
   tx.emit({ type: 'user_created', user_id: userId });
 }
 
-/** @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN if the cluster has USERS_MAX accounts. */
 export function requireRoomForUser({ users, version }: State): void {
   if (users.size < USERS_MAX || version < 2) return;
   throw new MtError(
@@ -161,7 +164,7 @@ export function requireRoomForUser({ users, version }: State): void {
   );
 }
 
-/** The same for an unknown user and a wrong password. */
+/** Returns the error for both an unknown user and a wrong password. */
 export function badCredentials(): MtError {
   return new MtError(
     'BAD_CREDENTIALS',
@@ -175,7 +178,9 @@ export function storedPassword(password: PasswordHash, version: number): StoredP
   return { n, r, p, salt: toHex(salt), hash: toHex(hash), version };
 }
 
-/** The one that has been offline longest, when the user has as many as one may have. */
+/**
+ * Returns the session that has been offline longest if the user is at the limit, else null. Throws if all are online.
+ */
 function sessionToEvict(user: User): Session | null {
   if (user.sessionCount < SESSIONS_PER_USER_MAX) return null;
   let oldest: Session | null = null;
@@ -194,7 +199,7 @@ function sessionToEvict(user: User): Session | null {
   );
 }
 
-/** A daemon that is logged in; the one that was not for longest makes room. */
+/** Records a logged-in daemon as a known device. At the limit, the least recently used device is evicted. */
 export function rememberDevice(state: State, daemon: Daemon): void {
   const { device, user } = daemon;
   if (device !== null) state.removeDevice(device);

@@ -10,7 +10,10 @@ import { Daemon, Session, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { endSession } from './end-session.ts';
 
-/** A password was verified for another key than the caller's. A WebDAV client that logs in again keeps its session. */
+/**
+ * Creates a session for the browser's key, which is not the caller's, after the password check. A WebDAV client that
+ * logs in again keeps its session.
+ */
 export function logInBrowser(tx: Transaction, user: User, login: Payloads['login'], browser: BrowserLogin): Session {
   const { state } = tx;
   const { kind, name, fingerprint } = browser;
@@ -28,7 +31,10 @@ export function logInBrowser(tx: Transaction, user: User, login: Payloads['login
   return session;
 }
 
-/** The caller only names the key, so it must not take the place of anybody who has it. @throws MtError FORBIDDEN */
+/**
+ * Throws FORBIDDEN if the key is in use. The caller names the key without proving possession, so it must not displace
+ * the owner.
+ */
 export function requireUnusedKey(state: State, user: User | undefined, fingerprint: string): void {
   const known = user?.daemons.get(fingerprint);
   if (!state.sessionsByFingerprint.has(fingerprint) && !known?.session && !known?.device && !known?.folders.length)
@@ -42,7 +48,10 @@ export function browsersOf(user: User): Session[] {
   );
 }
 
-/** An actor on a user's behalf. The caller has checked a link, a spool or an app password, and confines what it asks and answers. */
+/**
+ * Returns an actor that acts on a user's behalf. The caller must have authenticated a link, spool or app password, and
+ * must confine the requests and their results to its scope.
+ */
 export function delegateOf(user: User, fingerprint: string): Delegate {
   const daemon = user.daemons.get(fingerprint) ?? new Daemon(user, fingerprint);
   return { fingerprint, session: null, delegate: new Session('', daemon, 0, '', 0, 0) };

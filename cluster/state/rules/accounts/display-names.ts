@@ -39,7 +39,7 @@ export const displayNameRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @param name null removes it. @throws MtError as `requireFreeName`, before any change. */
+/** Sets a display name, or removes it if `name` is null. @throws MtError as `requireFreeName`, before any change. */
 export function setDisplayName(tx: Transaction, of: Named, name: string | null): void {
   const { displayNames } = tx.state;
   if (displayNames.get(of) === name) return;
@@ -52,8 +52,8 @@ export function setDisplayName(tx: Transaction, of: Named, name: string | null):
 }
 
 /**
- * A group without a name is shown by its id, so a name must not be another group's id either. That takes a scan, which is rare.
- * @throws MtError INVALID_ARGUMENT
+ * Throws INVALID_ARGUMENT if the name is another group's name or id, since an unnamed group is shown by its id. This
+ * scans all groups, but runs rarely.
  */
 export function requireFreeName({ displayNames, groupsInOrder }: State, groupId: string, name: string): void {
   const other = displayNames.groupNamed(name);
@@ -69,7 +69,7 @@ export function requireFreeName({ displayNames, groupsInOrder }: State, groupId:
     throw new MtError('INVALID_ARGUMENT', `Another group has the id ${namesake.id}`, 'Choose another name.');
 }
 
-/** For a new group. Before rules 7 no group has a name, so nothing is refused. @throws MtError GROUP_EXISTS */
+/** Throws GROUP_EXISTS if a new group's id is another group's display name. Before rules 7 no group has one. */
 export function requireFreeId({ displayNames }: State, groupId: string): void {
   const other = displayNames.groupNamed(groupId);
   if (other === undefined) return;

@@ -1,4 +1,4 @@
-// The end of app passwords. ../gateway/app-passwords.ts lists its causes.
+// Revokes app passwords. ../gateway/app-passwords.ts lists the causes.
 import { parentOf } from '../../../../codec/group-path.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
@@ -14,7 +14,9 @@ export function endAppPasswords(tx: Transaction, apps: readonly AppPassword[]): 
   }
 }
 
-/** A folder reports that another directory has taken the place of each of these, which the tree does not show. */
+/**
+ * Revokes the app passwords within directories that a folder reports as replaced, which the tree itself does not show.
+ */
 export function endAppPasswordsWithin(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
   const paths = new Set(replaced.flatMap(({ kind, path }) => (kind === 'directory' ? path : [])));
   if (paths.size === 0) return;

@@ -1,4 +1,4 @@
-// The end of a session, whether of a daemon, a browser or a spool.
+// Closes the session of a daemon, a browser or a spool.
 
 import type { Transaction } from '../../access/transaction.ts';
 import type { SessionEnd } from '../../log/types.ts';

@@ -1,6 +1,6 @@
-// The second proof of a protected account: the app's code, a recovery code, a login code, or the key of a known computer.
-// The receiving tracker has compared a typed code, and logs only its verdict. These rules decide whether that still
-// counts, so a code works once, also when several trackers receive it at the same time.
+// Checks an account's second factor: an authenticator code, a recovery code, a login code, or a known computer's key.
+// The receiving tracker compares a typed code and logs only its verdict. These rules decide whether the verdict is
+// still valid, so a code works once, even if several trackers receive it at the same time.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../../codec/errors.ts';
@@ -14,20 +14,21 @@ import type { Payloads } from '../../log/types.ts';
 import type { Session, User } from '../../model/records.ts';
 import type { Authenticator } from '../../model/second-factors.ts';
 
-/** Uses a proof up, and notes it in the session that showed it. A rule calls it once nothing can fail any more. */
+/** Consumes a second factor and records it in the session. A rule calls it once nothing can fail any more. */
 export type Spend = (session: Session) => void;
 
 const NOTHING_TO_SPEND: Spend = () => {};
 const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are blocked. Somebody else probably has your password. Use a recovery code, then change the password`;
 
 /**
- * Call it only after the password was accepted.
- * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS, INVALID_INVITATION. A wrong code is then counted.
+ * Checks a login's second factor, and returns the function that consumes it. Call it only after the password was
+ * accepted.
+ * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS, INVALID_INVITATION. A wrong code is counted.
  */
 export function requireSecondFactor(tx: Transaction, user: User, login: Payloads['login']): Spend {
   const { state } = tx;
   const { browser, code, login_code: shown } = login;
-  // A drive sends its password with every request, so its session would turn one code into lasting access.
+  // A WebDAV client sends its password with every request, so its session would turn one code into lasting access.
   if (browser?.kind === 'webdav' && isProtected(state, user)) throw appPasswordNeeded();
   if (shown) {
     const found = findLoginCode(state, shown.id, toHex(shown.secret_hash));
@@ -47,21 +48,22 @@ export function requireSecondFactor(tx: Transaction, user: User, login: Payloads
 }
 
 /**
- * Call it only after the password was accepted.
- * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS. A wrong code is then counted.
+ * Checks an authenticator or recovery code, and returns the function that consumes it. Call it only after the password
+ * was accepted.
+ * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS. A wrong code is counted.
  */
 export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend {
   const spend = spendingOf(tx, app, code);
   if (spend !== null) return spend;
   if (code?.version !== app.version) throw codeMissing(app);
-  // The answer is the same for a right code, so that guessing cannot go on.
+  // A correct code gets the same error, so that guessing cannot continue.
   if (code.kind === 'app' && isBlocked(app)) throw new MtError('TOO_MANY_ATTEMPTS', BLOCKED);
   if (code.match !== null) throw codeSpent(code);
   countWrongCode(tx, app);
   throw app.wrongCount === WRONG_CODES_MAX ? codeMissing(app) : codeWrong(code);
 }
 
-/** @returns null unless the code is right, unused and not blocked. */
+/** Returns the function that consumes a code, or null if the code is wrong, used or blocked. */
 function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend | null {
   if (code?.version !== app.version || code.match === null) return null;
   const { kind, match } = code;
@@ -110,7 +112,7 @@ function codeWrong({ kind }: CodeVerdict): MtError {
     : needed('This recovery code is wrong, or was used already', 'Check it, or use another one.');
 }
 
-/** @param what begins the message. */
+/** Returns the error for a wrong authenticator code. @param what the subject of the message. */
 export function wrongAppCode(what: string): MtError {
   return needed(
     `${what} is wrong. If the app shows it, the phone's clock or the server's may be wrong`,

@@ -1,5 +1,6 @@
-// Making login codes. One is a second proof (proofs.ts) for one login of one account. It has the text form of an
-// invitation, so that every release's `mt join` takes it, but it creates no account and joins no group.
+// Creates login codes. A login code is the second factor (factor-checks.ts) for one login of one account. It has the
+// text form of an invitation, so that every release's `mt join` accepts it, but it creates no account and joins no
+// group.
 
 import { MtError } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
@@ -16,7 +17,8 @@ import { groupsOf } from '../../queries/offboarding.ts';
 export const loginCodeRules = {
   create_login_code(tx, code) {
     const { id: session, daemon } = tx.session();
-    // A new login lifts a group's bar, so the barred computer must not supply the proof for it.
+    // A new login readmits a computer that was retired from a group, so that computer must not supply its second
+    // factor.
     for (const group of groupsOf(daemon.user)) requireNotRetired(group, daemon);
     if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
     addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_TTL_MS.own, isByClusterKey: false });
@@ -24,7 +26,7 @@ export const loginCodeRules = {
   },
 } satisfies Partial<Rules>;
 
-/** An id that is in use changes nothing. @param session with which it ends; '' for none. */
+/** Adds a login code, unless its id is in use. @param session the session with which it expires; '' for none. */
 export function addLoginCode(
   tx: Transaction,
   user: User,

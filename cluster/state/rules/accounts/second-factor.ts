@@ -1,4 +1,4 @@
-// Turning an account's authenticator app on and off, and what ends when an account becomes protected.
+// Turns an account's authenticator app on and off, and revokes password-only access once a second factor is required.
 
 import { hasOperatorAuthenticator } from '../../access/operator.ts';
 import { isProtected } from '../../access/second-factor.ts';
@@ -15,7 +15,10 @@ import { requireCode } from './factor-checks.ts';
 import { withdrawLoginCodes } from './login-codes.ts';
 
 export const secondFactorRules = {
-  /** Computers stay logged in, so that nobody's folder stops. Their user is told which they are. */
+  /**
+   * Enrols or replaces an authenticator. Computers stay logged in, so that no folder stops, and the user is shown which
+   * they are.
+   */
   second_factor_on(tx, { password_version, secret, step, recovery_hashes, code }) {
     const { state } = tx;
     const own = tx.session();
@@ -53,7 +56,10 @@ export const secondFactorRules = {
   },
 } satisfies Partial<Rules>;
 
-/** Call it before the cluster begins to require a second factor. It scans all users, which is rare. */
+/**
+ * Revokes the WebDAV sessions and logged-out devices of accounts without a second factor. Call it before the cluster
+ * starts to require one. It scans all users, but runs rarely.
+ */
 export function protectEverybody(tx: Transaction): void {
   const unprotected = [...tx.state.users.values()].filter((user) => !isProtected(tx.state, user));
   for (const user of unprotected.sort((a, b) => compareText(a.id, b.id))) {
@@ -62,7 +68,10 @@ export function protectEverybody(tx: Transaction): void {
   }
 }
 
-/** They became known by the password alone, or by a proof that has ended. */
+/**
+ * Removes the user's logged-out computers from the known devices. They were trusted on the password alone, or on a
+ * factor that is no longer valid.
+ */
 export function forgetLoggedOutComputers(state: State, user: User): void {
   for (const { device, session } of [...user.daemons.values()]) {
     if (device !== null && (session === null || session.gateway !== null)) state.removeDevice(device);

@@ -1,5 +1,5 @@
-// The commands of an operator's session. Each checks the level that it needs (access/operator.ts), and then does what the
-// cluster key's or a group owner's command does.
+// The commands of an operator's session. Each checks its privilege level (access/operator.ts), then acts like the
+// cluster admin's or a group owner's command.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
@@ -48,7 +48,10 @@ export const operatorRules = {
     return {};
   },
 
-  /** A thief may have logged a browser in, invited somebody, or linked to any file. */
+  /**
+   * Retires a computer. With `stolen`, also disables the browser sessions, invitations, app passwords and links that a
+   * thief may have created.
+   */
   operator_forget(tx, { user_id, fingerprint, stolen }) {
     const { state } = tx;
     const own = requireOperatorSession(tx).daemon.user;
@@ -165,7 +168,10 @@ function requireStepUp(tx: Transaction): Session {
   return session;
 }
 
-/** The account is checked first, so that nobody types a code for a command that would be refused. */
+/**
+ * Requires a recent code, and returns the target account. The account is checked first, so that nobody types a code for
+ * a command that would be refused.
+ */
 function requireStepUpTarget(tx: Transaction, userId: string): User {
   const session = requireOperatorSession(tx);
   const user = requireNoOperator(tx.state, userId);
@@ -179,7 +185,10 @@ function addCodeIfNeeded(tx: Transaction, user: User, code: HashedCode): { has_c
   return { has_code };
 }
 
-/** Another computer may have given up its copy since the caller looked at the plan. */
+/**
+ * Returns the error for a loss that the caller has not confirmed. Another computer may have dropped its copy since the
+ * preview.
+ */
 function lossNotAccepted(userId: string): MtError {
   return new MtError('NEEDS_ATTENTION', `Removing ${userId} would now end a group or lose files`, 'Try it again.');
 }

@@ -18,7 +18,7 @@ import { bequeath, settleOrphans } from '../groups/leaving.ts';
 /** Does a part of the job, and lowers `state.budget` by the rows that it handled. @returns whether the job is done. */
 type Step = (tx: Transaction, job: Job) => boolean;
 
-/** A job of a group ends with the group. */
+/** Wraps the step of a group's job, which is done once the group no longer exists. */
 function ofGroup(step: (state: State, group: Group, job: Job, tx: Transaction) => boolean): Step {
   return (tx, job) => {
     const group = tx.state.groupsByNumber.get(job.tree);
@@ -44,7 +44,7 @@ const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
   release: ofGroup((_state, group, job, tx) => continueHolding(tx, group, job)),
 };
 
-/** Whether the leader should log `expire`. @param elapsedMs as `State.elapsed` */
+/** Reports whether the leader should log `expire`. @param elapsedMs as `State.elapsed` */
 export function isWorkDue(state: State, elapsedMs: number): boolean {
   return (
     state.jobs.size > 0 ||
@@ -55,7 +55,7 @@ export function isWorkDue(state: State, elapsedMs: number): boolean {
   );
 }
 
-/** After a command's rule: runs the jobs that it has started, and after `expire` the others too. */
+/** Runs the jobs that the command's rule has started, and for `expire` all other jobs too, within the budget. */
 export function runJobs(tx: Transaction, isExpire: boolean): void {
   const { state } = tx;
   const { started, byTurn, byKey } = state.jobs;

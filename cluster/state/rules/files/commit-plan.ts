@@ -24,16 +24,16 @@ const NO_CONTENTS: DirectoryContents = { entries: 0, files: 0, pieces: 0 };
 
 export interface Author {
   readonly daemon: Daemon;
-  /** How many current versions its user may share. */
+  /** The most current versions that the daemon's user may share. */
   readonly shareLimit: number;
   /** The revision up to which a folder had read the feed when it decided its steps. */
   readonly seenRevision?: number | undefined;
 }
 
-/** Of a member's quota, what other members' commits may fill in that member's name. */
+/** The fraction of a member's quota that other members' commits may fill in that member's name. */
 const CREDIT_SHARE_MAX = 1 / 2;
 
-/** Whose a new entry becomes. */
+/** Returns the publisher of the entry that a step creates. */
 export function publisherOf(group: Group, step: LoggedStep, author: User): User {
   return (
     (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) ||
@@ -42,8 +42,9 @@ export function publisherOf(group: Group, step: LoggedStep, author: User): User 
 }
 
 /**
- * The steps without the `publisher` fields that do not count. Restored trackers cannot verify whose file it was, so a step may fill only
- * half of that member's quota. Beyond that the file is the sender's, and a full quota keeps no lost file out of the group.
+ * Strips the `publisher` fields that cannot be honoured. Restored trackers cannot verify whose file it was, so steps
+ * may fill only half of that member's quota. Beyond that the sender becomes the publisher, so a full quota never blocks
+ * a lost file's return.
  */
 export function withinCredit({ policy }: State, group: Group, steps: readonly LoggedStep[]): LoggedStep[] {
   const usedBytes = new Map<User, number>();
@@ -60,7 +61,10 @@ export function withinCredit({ policy }: State, group: Group, steps: readonly Lo
   });
 }
 
-/** The first REFUSALS_MAX refused steps. A refused step is skipped, so later ones that depend on it may be refused too. */
+/**
+ * Dry-runs the steps and returns the first REFUSALS_MAX refusals. A refused step is skipped, so steps that depend on it
+ * may be refused too.
+ */
 export function refusalsOf(state: State, group: Group, author: Author, steps: readonly LoggedStep[]): Refusal[] {
   const plan = new Plan(state, group, author);
   const refusals: Refusal[] = [];
@@ -185,7 +189,8 @@ class Plan {
   }
 
   /**
-   * Whether `added` may take the place of `before`. A step that adds nothing to a quota passes even if the quota is exceeded.
+   * Returns the quota violation that replacing `before` with `added` would cause, or null. A step that adds nothing to
+   * a quota passes even if the quota is exceeded.
    * @param later what must still fit afterwards.
    */
   #beyondLimit(added: readonly Node[], before: Node | undefined, later = NO_CONTENTS): Problem | null {
@@ -223,7 +228,7 @@ class Plan {
     return this.#overlay.along(path).at(-1)!;
   }
 
-  /** As `vacate` in tree.ts does. */
+  /** Empties a slot in the overlay, like `vacate` in tree.ts. */
   #vacate(slot: Slot): void {
     this.#set(slot, slot.node!.kind === 'file' && !slot.children.isEmpty ? directoryOf(null) : undefined);
   }
@@ -242,7 +247,7 @@ class Plan {
   }
 }
 
-/** Outermost first. Null: the nearest ancestor that exists is not a directory. */
+/** Returns the missing ancestors, outermost first, or null if the nearest existing ancestor is not a directory. */
 function missingParents(ancestors: readonly Slot[]): Slot[] | null {
   let count = ancestors.length;
   while (count > 0 && ancestors[count - 1]!.node === undefined) count--;

@@ -108,7 +108,10 @@ function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): F
   return folder;
 }
 
-/** Every step gives its path the commit's revision. @param publishers collects the users whose metadata may have grown. */
+/**
+ * Applies one checked step, which gives its path the commit's revision.
+ * @param publishers collects the users whose metadata may have grown.
+ */
 export function applyStep(
   tx: Transaction,
   group: Group,
@@ -161,7 +164,7 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
   return file;
 }
 
-/** Publishes the content, and lists no holder. */
+/** Publishes the step's content without adding a holder. */
 export function putVersion(
   tx: Transaction,
   group: Group,
@@ -191,7 +194,7 @@ function touch({ state }: Transaction, file: File, step: { mtime_ms: number; exe
   touchEntry(state, file, { mtime: step.mtime_ms, executable: step.executable });
 }
 
-/** @returns the indexes of the evictions that were refused. */
+/** Applies a commit's holds, evictions and releases. @returns the indexes of the refused evictions. */
 function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
   const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash, true));
   emitFetches(tx, group, daemon.user, fetched);
@@ -221,7 +224,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   const settled = released.filter(
     (hash) => !isReleasing(tx.state, group, daemon, hash) && !hasHoldJob(tx.state, group, hash),
   );
-  // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
+  // Since rules 4, a folder may report a content as gone after releasing it for another reason.
   const lost =
     tx.state.version < RULES_SINCE.freshProof ? last : settled.flatMap((hash) => unheldWith(tx.state, group, hash));
   for (const file of lost)

@@ -1,6 +1,6 @@
-// Files of a group and who has them. A file is listed while at least one daemon has it whole, online or not (a folder's file may outlast that);
-// a daemon that is still downloading is a sharer in part. Content never comes here, only what the manifest says. What follows from a
-// file's having versions is in versions.ts.
+// The commands on a group's files and their sharers. A file is listed while at least one daemon, online or not, has a
+// complete copy; a folder's file may stay listed without one. A downloading daemon is a partial sharer. Trackers see
+// only manifests, never content. Version handling is in versions.ts.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -48,7 +48,7 @@ import {
   versionsOf,
 } from '../../tree/versions.ts';
 
-/** Of a version that a command without attributes published. */
+/** The attributes of a version whose command carries none. */
 const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
 
 export const fileRules = {
@@ -81,7 +81,7 @@ export const fileRules = {
     return { new_file: false };
   },
 
-  /** A new version, unless the group has another one than this daemon saw. */
+  /** Publishes a new version, unless the current version differs from the one that this daemon saw. */
   replace_file(tx, payload) {
     const { daemon, group } = memberOf(tx, payload.group_id);
     const listed = tx.state.entries.file(group, payload.file_name);
@@ -111,7 +111,7 @@ export const fileRules = {
     return { new_file: false, version: file.version };
   },
 
-  /** An earlier version becomes the newest again, or a removed file comes back. */
+  /** Makes an earlier version current again, or restores a removed file. */
   restore_file(tx, { group_id, file_name, version }) {
     const { daemon, group } = memberOf(tx, group_id);
     const listed = tx.state.entries.file(group, file_name);
@@ -160,7 +160,7 @@ export const fileRules = {
     return { version: file.version };
   },
 
-  /** This daemon has that content no more, or gives its download up. */
+  /** Records that this daemon no longer has the content, or has abandoned its download. */
   drop_copy(tx, payload) {
     const { daemon, group } = memberOf(tx, payload.group_id);
     const files = allWith(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
@@ -168,14 +168,14 @@ export const fileRules = {
     return {};
   },
 
-  /** Again, or when this daemon has the whole file (a second copy elsewhere): nothing changes. */
+  /** Makes the daemon a partial sharer. Does nothing if it is already a sharer, as when it downloads a second copy. */
   begin_download(tx, payload) {
     const { daemon, file } = contentOf(tx, payload);
     if (!file.sharers.has(daemon)) becomeSharer(tx, file, daemon, false);
     return {};
   },
 
-  /** Again: nothing changes, so that a daemon may repeat it after a crash. */
+  /** Makes the daemon a complete sharer. Idempotent, so that a daemon may repeat it after a crash. */
   record_share(tx, payload) {
     const { daemon, file } = contentOf(tx, payload);
     if (!file.sharers.get(daemon)?.complete) haveWhole(tx, file, daemon);
@@ -214,7 +214,7 @@ export const fileRules = {
     return {};
   },
 
-  /** Again: nothing changes. */
+  /** Reassigns a file and its versions to another member. Idempotent. */
   change_publisher(tx, { group_id, file_name, user_id }) {
     const { daemon, group } = memberOf(tx, group_id);
     const file = requireFile(tx.state, group, file_name);
@@ -236,7 +236,7 @@ export const fileRules = {
   },
 } satisfies Partial<Rules>;
 
-/** This daemon has that content no more, with whichever version it was counted. */
+/** Removes the daemon's shares of these versions, which all have the content that it dropped. */
 export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File[]): void {
   const { user, fingerprint } = daemon;
   for (const file of files.filter(({ sharers }) => sharers.has(daemon))) {
@@ -246,8 +246,8 @@ export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File
 }
 
 /**
- * Ends one share. The file leaves the group with its last complete one, unless an earlier version can stand in for it, or
- * a copy of a committed file was only `dropped`. Tells of the file only: see types.ts, share_stopped.
+ * Removes one share. The file is removed with its last complete share, unless an earlier version can stand in, or a
+ * committed file's copy was only `dropped`. Emits events for the file only (see `share_stopped` in types.ts).
  */
 export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stopped' | 'dropped' | 'left'): void {
   const share = file.sharers.get(daemon);
@@ -261,7 +261,9 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   loseFile(tx, file, daemon.user, how === 'left');
 }
 
-/** The user has taken the last copy of a current version away. */
+/**
+ * Falls back to an earlier version or removes the file, after the user took away the last copy of its current version.
+ */
 export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
   if (isProtectedFrom(file, user)) return;
   const { state } = tx;
@@ -274,13 +276,13 @@ export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, ha
   if (isLost) markLost(state, { dir, leaf }, content.manifestHash);
 }
 
-/** The change feed names the publisher of a current version. */
+/** Sets an entry's publisher. A current entry gets a new revision, since the change feed names its publisher. */
 export function setPublisher(state: State, entry: Entry, publisher: User): void {
   state.entries.update(entry, entry.version === 1 ? { publisher, by: publisher.id } : { publisher });
   if (entry.retired === 0 && entry.group.tree !== null) touchEntry(state, entry);
 }
 
-/** A removed file is listed again, as the version that it was. */
+/** Lists a removed file again under its old version number. */
 function bringBack(state: State, file: File): void {
   const listed = state.version < RULES_SINCE.trees ? {} : makeFileEntry(state, file);
   state.entries.update(file, { retired: 0, retiredAt: 0, removed: false, ...listed });
@@ -291,13 +293,16 @@ function remove(tx: Transaction, file: File, daemon: Daemon): void {
   dropAndPrune(tx, file, 'removed');
 }
 
-/** A commit removes directories with steps of their own; the other commands have none. */
+/** Removes a file and its emptied implicit parents. Only a commit removes directories with explicit steps. */
 function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   dropFile(tx, file, reason, isLost);
   if (file.group.tree !== null) pruneParents(tx.state, file.dir);
 }
 
-/** @param isLost its content does not become a past content of the path. */
+/**
+ * Removes a file from the group's listing.
+ * @param isLost if true, its content is not added to the path's past contents.
+ */
 export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   const { state } = tx;
   const { version } = file;
@@ -313,7 +318,7 @@ export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'fi
   return { size, sha1: toHex(payload.sha1), pieceSize, pieceCount, manifestHash: toHex(payload.manifest_hash) };
 }
 
-/** No file is listed under the name. */
+/** Checks the quotas, and publishes a file under a name that is not listed. */
 function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Payloads['share_file']): File {
   const { file_name: name } = payload;
   requireRoom(tx, daemon);
@@ -430,7 +435,9 @@ export function memberOf(tx: Transaction, groupId: string): { daemon: Daemon; gr
   return { daemon, group };
 }
 
-/** The file that a download is about: by name, and still with the content that the daemon means. */
+/**
+ * Returns the version that a download refers to by name and content, or throws if the name no longer has that content.
+ */
 function contentOf(
   tx: Transaction,
   payload: { readonly group_id: string; readonly file_name: string; readonly manifest_hash: Uint8Array },

@@ -72,7 +72,9 @@ function releasePage(tx: Transaction, daemon: Daemon, files: readonly File[], fa
   }
 }
 
-/** Of several versions of one name with the same content, the newest counts the holders. */
+/**
+ * Reports whether this version records its content's holders. Of a name's versions with equal content, the newest does.
+ */
 function countsHolders(state: State, file: File): boolean {
   if (file.retired === 0) return true;
   const newer = state.entries.versions(file).filter(({ retired }) => retired > file.retired);

@@ -15,7 +15,7 @@ import { allWith } from '../../tree/versions.ts';
 import { dropShares, memberOf } from './files.ts';
 
 export const keeperRules = {
-  /** Again: nothing changes. */
+  /** Registers the daemon as a keeper of the group. Idempotent. */
   keep_group(tx, { group_id }) {
     const { daemon, group } = memberOf(tx, group_id);
     setKeeping(tx, group, daemon, true);
@@ -31,7 +31,10 @@ export const keeperRules = {
     return {};
   },
 
-  /** A listed file, and a version in a snapshot, always keep at least one other copy, whatever the request says. */
+  /**
+   * Evicts the daemon's copy if enough others exist. A listed file or a version in a snapshot always needs at least one
+   * other copy, whatever the request specifies.
+   */
   give_up_copy(tx, { group_id, file_name, manifest_hash, others }) {
     const { daemon, group } = memberOf(tx, group_id);
     const files = allWith(tx.state, group, file_name, toHex(manifest_hash));
@@ -45,7 +48,7 @@ export const keeperRules = {
         const counts = countsWithoutProof(tx.state, group, toHex(manifest_hash));
         for (const holder of holders) if (!counts(holder)) holders.delete(holder);
       }
-      // All of them may be gone for good: one at least is there.
+      // Offline holders may be gone for good, so at least one must be online.
       const isThere = [...holders].some(({ session }) => session?.online);
       if (needed > 0 && (holders.size < needed || !isThere)) throw tooFew(file_name, group, holders.size, needed);
     }
@@ -54,7 +57,10 @@ export const keeperRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @throws MtError FORBIDDEN, before any change, when too many of the user's daemons keep the group. */
+/**
+ * Registers or unregisters a keeper.
+ * @throws MtError FORBIDDEN, before any change, if too many of the user's daemons keep the group.
+ */
 export function setKeeping(tx: Transaction, group: Group, daemon: Daemon, keeps: boolean): void {
   const keeper = tx.state.keepers.get(group, daemon);
   if (keeps === (keeper !== undefined)) return;
@@ -65,13 +71,15 @@ export function setKeeping(tx: Transaction, group: Group, daemon: Daemon, keeps:
   tellOf(tx, keeps ? 'keeping_began' : 'keeping_ended', group, daemon);
 }
 
-/** The user is no member any more. */
+/** Removes the folder and keeper records of a user who has left the group. */
 export function endKeeping(state: State, group: Group, user: User): void {
   for (const folder of foldersOf(state, group, user)) removeFolder(state, folder);
   for (const keeper of state.keepers.of(group, user)) removeKeeper(state, keeper);
 }
 
-/** Computers that were set up anew leave keepers behind that nobody is logged in at. */
+/**
+ * Evicts a logged-out keeper if the user is at the limit, or throws. Reinstalled computers leave such keepers behind.
+ */
 function makeRoom(state: State, group: Group, { user }: Daemon): void {
   const own = state.keepers.of(group, user);
   if (own.length < KEEPERS_PER_MEMBER_MAX) return;

@@ -1,5 +1,6 @@
-// File locks. A lock names the id of the file's entry, so it follows a move and ends with a removal. It is in force until a log entry ends
-// it: the leader logs `expire` once the log's clock has passed its end, so no tracker or daemon judges a lock by its own clock.
+// File locks. A lock names the id of the file's entry, so it follows a move and is released by a removal. Only a log
+// entry expires a lock: the leader logs `expire` once the log's clock has passed its expiry, so no tracker or daemon
+// uses its own clock.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
@@ -18,13 +19,13 @@ import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';
 import { memberOf } from './files.ts';
 
-/** Every folder checks its group's locks in each round. */
+/** Locks are limited because every folder checks its group's locks in each round. */
 export const LOCKS_PER_GROUP_MAX = 1_000;
-/** With the longest paths, a page still fits a frame. */
+/** Locks per page, which fits in a frame even with the longest paths. */
 const LOCKS_PER_PAGE_MAX = 100;
 
 export const lockRules = {
-  /** A lock is renewed by taking it again. An automatic request leaves the lock holder's manual lock as it is. */
+  /** Takes or renews a lock. An automatic request leaves the holder's manual lock unchanged. */
   lock(tx, { group_id, path, life_ms, automatic }) {
     const { state } = tx;
     requireTreeRules(state, 'A lock');
@@ -56,7 +57,7 @@ export const lockRules = {
     return lockRowOf(state, path, lock);
   },
 
-  /** An automatic request ends only an automatic lock. */
+  /** Releases a lock. An automatic request releases only an automatic lock. */
   unlock(tx, { group_id, path, force, automatic }) {
     requireTreeRules(tx.state, 'A lock');
     const { daemon, group } = memberOf(tx, group_id);
@@ -76,7 +77,7 @@ export function addLock(state: State, lock: Lock): void {
   state.records.insert(lock);
 }
 
-/** Whether a lock's time is over. @param elapsedMs as `State.elapsed` */
+/** Reports whether any lock has expired. @param elapsedMs as `State.elapsed` */
 export function hasExpiredLock(state: State, elapsedMs: number): boolean {
   return state.locks.page(null, 1).some(({ endsAt }) => endsAt <= elapsedMs);
 }
@@ -87,7 +88,7 @@ export function expireLocks(tx: Transaction): void {
   endLocks(tx, expired, (a, b) => a.endsAt - b.endsAt || compareText(a.tree.group.id, b.tree.group.id));
 }
 
-/** The user has left the group, or has become a reader. */
+/** Releases the locks of a user who may no longer change the group. */
 export function endLocksOf(tx: Transaction, { tree }: Group, user: User): void {
   endLocks(
     tx,

@@ -1,4 +1,5 @@
-// The command `remove_directory`. Each one checks the rights to all that is left, and removes a bounded part, deepest entries first.
+// The command `remove_directory`. Each call checks the rights to everything that remains, and removes a bounded part,
+// deepest entries first.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { isBelow } from '../../../../codec/group-path.ts';
 import { requireUnlocked } from '../../access/access.ts';
@@ -13,7 +14,7 @@ import { directoryAt, pruneParents, removeEntry, talliesBelow } from '../../tree
 import { mayEdit } from '../../tree/versions.ts';
 import { dropFile, memberOf } from './files.ts';
 
-/** A removal leaves a version, a span, a tombstone and an event. */
+/** Entries removed per command. Each leaves a version, a span, a tombstone and an event. */
 const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;
 
 export const removalRules = {
@@ -51,7 +52,7 @@ export const removalRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @throws MtError FORBIDDEN, LOCKED */
+/** Checks that the user may remove everything below the directory. @throws MtError FORBIDDEN, LOCKED */
 function requireRights(state: State, root: Entry, user: User): void {
   const { group, path } = root;
   for (const { kind, owner } of talliesBelow(state, root)) {

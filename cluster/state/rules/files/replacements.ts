@@ -1,5 +1,5 @@
-// A link or an app password shows only its own file or directory. It ends when that one is replaced, and a directory counts as replaced when
-// it gets the entries of another one.
+// A link or an app password shows only its own file or directory, and stops working when that is replaced. A directory
+// also counts as replaced when it receives another directory's entries.
 
 import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
@@ -12,7 +12,7 @@ import { flatPrefixAt, stateOfEntry } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
 import { endAppPasswords, endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
 
-/** Whether a replacement in the group can concern anybody. */
+/** Reports whether the group has links or app passwords that a replacement could affect. */
 export function isExposed({ gateway, appPasswords }: State, group: Group): boolean {
   return gateway.hasLinksIn(group.id) || appPasswords.in(group.id).length > 0;
 }
@@ -22,7 +22,10 @@ export function noteReplaced(tx: Transaction, group: Group, replaced: readonly E
   endAppPasswordsWithin(tx, group, replaced);
 }
 
-/** These directories have got an entry of another one. That does not concern the links below them. */
+/**
+ * Disables the links and app passwords on directories that received another directory's entry. Links below them are
+ * unaffected.
+ */
 export function noteEntered(tx: Transaction, group: Group, entered: readonly Entry[]): void {
   if (entered.length === 0) return;
   const { state } = tx;
@@ -34,7 +37,10 @@ export function noteEntered(tx: Transaction, group: Group, entered: readonly Ent
   );
 }
 
-/** The present directories above the path that did not contain the returning entry at its revision. Call it before the revert. */
+/**
+ * Returns the path's present ancestors that did not contain the returning entry at its revision. Call it before the
+ * revert.
+ */
 export function otherDirectoriesAbove(state: State, group: Group, { path, revision, entry }: Revert): Entry[] {
   const formerName = entry ? formerPrefixOf(state, group, entry, revision) : fileNameOfPath(path);
   const others: Entry[] = [];
@@ -48,7 +54,7 @@ export function otherDirectoriesAbove(state: State, group: Group, { path, revisi
   return others;
 }
 
-/** The flat prefix of an entry that existed at the revision. */
+/** Returns the flat prefix that an entry had at a revision at which it existed. */
 function formerPrefixOf(state: State, group: Group, id: number, revision: number): string {
   const entry = state.entries.withId(group, id);
   const isUnchanged = entry !== undefined && entry.revision <= revision;
