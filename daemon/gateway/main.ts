@@ -18,7 +18,10 @@ import { setAtLogin } from './process/at-login.ts';
 import { withAgreement } from './process/terms.ts';
 import { describeStranded, runStranded } from './stranded-command.ts';
 
-/** The launchers leave the word `gateway` in place, so that the autostart entry can repeat the command. */
+/**
+ * The gateway's arguments. The launchers leave `gateway` before them, so that the autostart entry can repeat the
+ * command.
+ */
 const words = process.argv.slice(3);
 
 async function main(): Promise<void> {

@@ -3,7 +3,7 @@ import { createMetrics } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import type { RunningGateway } from './gateway.ts';
 
-/** @throws MtError ADDRESS_IN_USE */
+/** Starts the monitoring server with the gateway's metrics. @throws MtError ADDRESS_IN_USE */
 export async function monitorGateway(port: number, version: string, gateway: RunningGateway): Promise<Monitor> {
   const { server, presence, spool, drain, downloads, browsers } = gateway;
   const { gauge, gaugeBy, registry } = await createMetrics(version);

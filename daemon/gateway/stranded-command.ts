@@ -11,7 +11,10 @@ interface Row extends Stranded {
   discarded: boolean;
 }
 
-/** Nothing is discarded unless every copy has succeeded. @throws MtError NO_SUCH_FILE, PATH_NOT_FOUND, PERMISSION, DISK_FULL … */
+/**
+ * Lists, copies and discards stranded uploads as requested. Nothing is discarded unless every copy has succeeded.
+ * @throws MtError NO_SUCH_FILE, PATH_NOT_FOUND, PERMISSION, DISK_FULL …
+ */
 export async function runStranded(
   dataDir: string,
   { copyTo, discard }: StrandedArguments,

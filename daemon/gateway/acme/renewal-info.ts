@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { authorityKeyIdOf } from '../../../codec/auth/server-certificate.ts';
 import { parsed, send } from './transport.ts';
 
-/** §4.3: the CA's Retry-After is followed within these limits. */
+/** The polling interval. The CA's Retry-After is followed within these limits (§4.3). */
 export const INFO_INTERVAL = { minMs: 60_000, usualMs: 6 * 3_600_000, maxMs: 24 * 3_600_000 } as const;
 
 const directorySchema = v.object({ renewalInfo: v.nullish(v.string()) });
@@ -22,7 +22,7 @@ export interface RenewalInfo {
   readonly askAgainInMs: number;
 }
 
-/** §4.1. @returns null if it does not name its issuer's key. */
+/** Returns the certificate's identifier (§4.1), or null if it has no authority key identifier. */
 export async function certificateIdOf(certificate: X509Certificate): Promise<string | null> {
   const keyId = await authorityKeyIdOf(certificate);
   const hex = certificate.serialNumber.replace(/^(?=.(..)*$)/, '0');
@@ -31,7 +31,7 @@ export async function certificateIdOf(certificate: X509Certificate): Promise<str
   return keyId && [keyId, serial].map((part) => Buffer.from(part, 'hex').toString('base64url')).join('.');
 }
 
-/** @returns null if the CA offers none. @throws AcmeError */
+/** Fetches the CA's suggested renewal time. @returns null if the CA offers no renewal information. @throws AcmeError */
 export async function fetchRenewalInfo(
   directory: string,
   certificate: X509Certificate,

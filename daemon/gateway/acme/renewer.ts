@@ -1,5 +1,6 @@
-// Gets the certificate for `--domain`, and renews it while the gateway runs. No failure ends the gateway, which keeps the certificate that
-// it has. An order is recorded as failed before it is made, so that not even a crash loop exceeds the CA's limits.
+// Gets the certificate for `--domain`, and renews it while the gateway runs. After a failure the gateway keeps running
+// with its current certificate. An order is recorded as failed before it is placed, so that not even a crash loop
+// exceeds the CA's limits.
 import { createPrivateKey, generateKeyPairSync, type KeyObject, type X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,12 +36,15 @@ import {
 } from './schedule.ts';
 import { AcmeError } from './transport.ts';
 
-/** A wait looks for a request and reads the clock this often, since timers stand still while a computer sleeps. */
+/** The interval of checks for a renewal request and of the wall clock, since timers pause while a computer sleeps. */
 const CHECK_MS = 2_000;
 
 export interface Listener extends Listening {
   setCertificate(certificate: Certificate): void;
-  /** @param pem the key and certificate for the CA's validation, or null once that is over. */
+  /**
+   * Sets the TLS-ALPN-01 response.
+   * @param pem the key and certificate for the CA's validation, or null once that is over.
+   */
   setChallenge(pem: string | null): void;
 }
 
@@ -52,13 +56,13 @@ export class Renewer {
   #certificate: Certificate | null;
   #limits: Limits;
   #problem: string | null;
-  /** By the certificate's own dates; 0 if one is wanted now. */
+  /** The renewal time according to the certificate's own dates; 0 if a certificate is needed now. */
   #renewAtMs: number;
   #retryAtMs = 0;
   #backoff = new Backoff();
-  /** What the CA has suggested for this certificate, and when to ask again. */
+  /** The renewal time that the CA suggests for this certificate, and when to poll again. */
   #info = { renewAtMs: Infinity, askAtMs: 0, backoff: new Backoff() };
-  /** See `suggestionPauseMs`. */
+  /** The consecutive renewals on the CA's suggestion, and the time of the last. See `suggestionPauseMs`. */
   #followed = { count: 0, atMs: 0 };
   /** The content of the request file, once it was noticed. */
   #request: string | null = null;
@@ -72,7 +76,7 @@ export class Renewer {
     const stored = readCertificateStatus(dataDir);
     const status = stored?.domain === args.domain && stored.directory === args.directory ? stored : null;
     this.#limits = limitsAt(status ?? { failed_orders: [], paused_until: null }, Date.now());
-    // One from another CA, such as a staging one, serves only until it is replaced.
+    // A certificate from another CA, such as a staging CA, is served only until it is replaced.
     this.#renewAtMs = this.#issued ? renewalTimeOf(this.#issued) : 0;
     const isHeldBack = this.#renewAtMs <= Date.now() && this.#dueAtMs > Date.now();
     this.#problem = isHeldBack ? (status?.problem ?? 'The last attempts to get a certificate were interrupted.') : null;
@@ -88,7 +92,7 @@ export class Renewer {
     return this.#tried.promise;
   }
 
-  /** Never throws. */
+  /** Runs the renewal loop until `signal` aborts. Never throws. */
   async run(listener: Listener, signal: AbortSignal): Promise<void> {
     if (listener.notice) this.#log.warn(listener.notice);
     this.#report();
@@ -127,7 +131,7 @@ export class Renewer {
     return this.#certificate?.cert.startsWith(this.#heading) ? this.#certificate.parsed : null;
   }
 
-  /** A request ends the backoff, but not the CA's limits. */
+  /** Checks for a renewal request file. A new request resets the backoff delay, but not the CA's limits. */
   #noticeRequest(): void {
     const path = join(this.#dataDir, RENEWAL_REQUEST_FILE);
     const request = existsSync(path) ? (orNull(() => readFileSync(path, 'utf8')) ?? '') : null;
@@ -142,7 +146,10 @@ export class Renewer {
     this.#report();
   }
 
-  /** Without an answer, the certificate's own dates decide. RFC 9773 §4.3 forbids asking about an expired one. */
+  /**
+   * Polls the renewal information if that is due. Without a response, the certificate's own dates decide. RFC 9773 §4.3
+   * forbids querying an expired certificate.
+   */
   async #askForInfo(signal: AbortSignal): Promise<void> {
     const issued = this.#issued;
     const info = this.#info;
@@ -199,7 +206,9 @@ export class Renewer {
     [this.#limits, this.#problem, this.#backoff] = [before, null, new Backoff()];
   }
 
-  /** A new certificate also answers a request that came while it was ordered. */
+  /**
+   * Records the renewal request as fulfilled and removes its file. That includes a request that came during the order.
+   */
   #endRequest(): void {
     this.#answeredRequest = orNull(() => this.#read(RENEWAL_REQUEST_FILE)) || this.#answeredRequest;
     const isRemoved = orNull(() => rmSync(join(this.#dataDir, RENEWAL_REQUEST_FILE), { force: true })) !== null;
@@ -214,7 +223,7 @@ export class Renewer {
     this.#problem = `${this.#state} ${explain(error, this.#args, port)}`;
   }
 
-  /** The first sentence of a problem. */
+  /** Describes the current certificate, as the first sentence of a problem message. */
   get #state(): string {
     const { domain } = this.#args;
     const until = this.#certificate?.parsed.validToDate;
@@ -265,7 +274,7 @@ export class Renewer {
     }
   }
 
-  /** An account holds nothing that is worth a repair, so a damaged key is replaced. */
+  /** Loads or generates the account key. An account holds nothing of value, so a damaged key is replaced. */
   #accountKey(): KeyObject {
     const stored = this.#read(CERTIFICATE_FILES.account);
     try {
@@ -277,7 +286,7 @@ export class Renewer {
     }
   }
 
-  /** @returns an empty text for a missing file. */
+  /** Reads a file of the data directory. Returns '' if it is missing. */
   #read(name: string): string {
     const path = join(this.#dataDir, name);
     try {

@@ -1,5 +1,6 @@
-// The server of tus 1.0 (https://tus.io/protocols/resumable-upload), on staged files. An offset in an answer is durable. tus has no signal
-// of success but the last offset, so that one is told only once the file is published: any request that finds all bytes tries to publish.
+// A tus 1.0 server (https://tus.io/protocols/resumable-upload) on staged files. Every offset in a response is durable.
+// The final offset is tus's only signal of success, so it is reported only once the file is published: any request that
+// finds all bytes tries to publish.
 import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
@@ -11,16 +12,19 @@ import { bodyOf, contentLengthOf, type Exchange, isToBeServed, requireWholeBody 
 const VERSION = '1.0.0';
 const EXTENSIONS = 'creation,creation-with-upload,expiration,termination';
 const BYTES_TYPE = 'application/offset+octet-stream';
-/** It is stored, because HEAD repeats it. The longest path takes 2.7 KiB. */
+/** The size limit of Upload-Metadata, which is stored because HEAD repeats it. The longest path takes 2.7 KiB. */
 const METADATA_LENGTH_MAX = 4_096;
-/** Publishing goes on without its client, since hashing a large file may take longer than any proxy waits. */
+/**
+ * A signal that never aborts. Publishing continues without its client, since hashing a large file may take longer than
+ * any proxy waits.
+ */
 const NEVER = new AbortController().signal;
 
 export type Metadata = Readonly<Record<string, string>>;
 
-/** One credential's uploads. `Details` is what it stores with each, as JSON. */
+/** The tus endpoint of one credential. `Details` is what it stores with each upload, as JSON. */
 export interface TusEndpoint<Details> {
-  /** Its address. An upload's is this, a slash and the id. */
+  /** The endpoint's URL path. An upload's path is this, a slash and the id. */
   readonly path: string;
   readonly sender: Sender;
   readonly sizeBytesMax: number;
@@ -29,11 +33,14 @@ export interface TusEndpoint<Details> {
     metadata: Metadata,
     sizeBytes: number,
   ): Promise<Pick<NewStaged, 'user_id' | 'group_id' | 'path'> & { details: Details }>;
-  /** Makes room under the endpoint's own limits, in the same turn in which the spool reserves it. */
+  /** Enforces the endpoint's own quota, in the same event loop turn in which the spool reserves the space. */
   reserve?(sizeBytes: number): void;
-  /** Runs `work` while the sender has the right. `isChecked`: `admit` has just checked that. */
+  /** Runs `work` while the sender may upload. @param isChecked `admit` has just checked that right. */
   whileAllowed(staged: Staged, isChecked: boolean, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
-  /** `isChecked`: false if the rules for names may have changed since `admit`. */
+  /**
+   * Returns how to publish a complete upload.
+   * @param isChecked false if the rules for names may have changed since `admit`.
+   */
   publishing(staged: Staged, details: Details, isChecked: boolean): Promise<Omit<Publishing, 'signal'>>;
 }
 
@@ -47,7 +54,7 @@ export function isUploadId(text: string): boolean {
   return /^[0-9a-f]{24}$/.test(text);
 }
 
-/** @param id '' for the endpoint itself. @throws MtError */
+/** Serves one tus request. @param id the upload's id, or '' for the endpoint itself. @throws MtError */
 export async function serveTus<D>(exchange: Exchange, spool: Spool, endpoint: TusEndpoint<D>, id: string) {
   const { request, response } = exchange;
   request.method = String(request.headers['x-http-method-override'] ?? request.method).toUpperCase();
@@ -75,8 +82,8 @@ export async function serveTus<D>(exchange: Exchange, spool: Spool, endpoint: Tu
 }
 
 /**
- * The metadata `key` makes a creation repeatable. Without it, a client that has lost the answer to a creation with all bytes can only send
- * the file again.
+ * Creates an upload. The metadata `key` makes this idempotent. Without a key, a client that has lost the response to a
+ * creation with all bytes can only send the file again.
  */
 async function create<D>(call: Call<D>): Promise<void> {
   const { exchange, spool, endpoint } = call;
@@ -116,7 +123,7 @@ function receiveNew<D>(call: Call<D>, staged: Staged): Promise<void> {
       });
     } catch (error) {
       await receiving?.catch(() => {});
-      // Nobody knows its address, unless a repeated creation has taken it over.
+      // No client knows the upload's URL, unless a repeated creation has taken it over.
       if (!superseded.aborted && staging.get(staged.id)?.state === 'open') staging.discard(staged);
       throw error;
     }
@@ -150,7 +157,7 @@ async function receive<D>(call: Call<D>, staged: Staged, signal: AbortSignal, is
   await publishIfWhole(call, staged.id, isChecked);
 }
 
-/** Does not disturb a request that is still receiving. */
+/** Flushes an upload, and publishes it if it is complete. Does not disturb a request that is still receiving. */
 async function catchUp<D>(call: Call<D>, id: string): Promise<void> {
   const { staging } = call.spool;
   await staging.flush(id);
@@ -161,7 +168,7 @@ async function catchUp<D>(call: Call<D>, id: string): Promise<void> {
 async function publishIfWhole<D>(call: Call<D>, id: string, isChecked: boolean): Promise<void> {
   const staged = find(call, id);
   if (staged.offset_bytes < staged.size_bytes || staged.state === 'published') return;
-  // One that was sent before must get its first answer, whatever has changed since.
+  // An upload that was already sent to the trackers must get their first response, whatever has changed since.
   const publishing = await call.endpoint.publishing(
     staged,
     storedOf<D>(staged).details,
@@ -182,7 +189,7 @@ function answer<D>(call: Call<D>, id: string, status: number): void {
   response.writeHead(status, { 'upload-offset': offset_bytes, 'upload-length': size_bytes }).end();
 }
 
-/** Another credential's upload looks like none. @throws MtError NO_SUCH_FILE */
+/** Returns the sender's upload. Another credential's upload is treated as missing. @throws MtError NO_SUCH_FILE */
 function find<D>({ spool, endpoint: { sender } }: Call<D>, id: string): Staged {
   const staged = spool.staging.get(id);
   if (staged?.kind !== sender.kind || staged.owner !== sender.owner) throw noSuchUpload();
@@ -193,14 +200,17 @@ function storedOf<D>({ details }: Staged): { metadata: string; details: D } {
   return JSON.parse(details);
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses a header as a number of bytes. @throws MtError INVALID_ARGUMENT */
 function countIn({ request }: Exchange, header: string): number {
   const text = String(request.headers[header.toLowerCase()]);
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new PublicError('INVALID_ARGUMENT', `${header} must be a number of bytes`);
 }
 
-/** `key base64,key base64`. Values are text in composed form, as names in a group are. @throws MtError INVALID_ARGUMENT */
+/**
+ * Parses Upload-Metadata: `key base64,key base64`. Values are normalised to NFC, as names in a group are.
+ * @throws MtError INVALID_ARGUMENT
+ */
 function parseMetadata(text: string): Metadata {
   if (text.length > METADATA_LENGTH_MAX)
     throw new PublicError('INVALID_ARGUMENT', `Upload-Metadata has at most ${METADATA_LENGTH_MAX} characters`);
@@ -225,7 +235,7 @@ function tooLong(): MtError {
   return new PublicError('TOO_LARGE', 'The request has more bytes than Upload-Length allows');
 }
 
-/** Clients retry after 507, and waiting would not help. */
+/** Returns the error for a file that can never fit. It is not 507, after which clients would retry. */
 function neverFits(): MtError {
   return new PublicError('TOO_LARGE', 'There is no room here for a file of this size', 'Send it in another way.');
 }

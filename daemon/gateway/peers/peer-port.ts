@@ -1,5 +1,6 @@
-// The gateway among the peers. It serves the spool under its own key, and fetches under the key of each session or link, since a ticket
-// is bound to that. All share one port: a seeder that dials back names its call in the TLS handshake, which selects the key.
+// The gateway's peer endpoint. It serves the spool under the gateway's key, and fetches under the key of each session
+// or link, since a ticket is bound to that key. All keys share one port: a seeder that dials back names its call in the
+// TLS handshake, which selects the key.
 
 import { createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
@@ -25,11 +26,14 @@ import type { ClusterTrust } from '../../network/trackers/trust.ts';
 import type { Copies } from '../../storage/local-content/copies.ts';
 import type { FetchContext } from '../../transfers/fetch/context.ts';
 
-/** The spool follows no event stream. It asks about its connected peers this often, so that a removal ends a transfer within 5 s. */
+/**
+ * The interval at which connected peers are rechecked, so that a removal stops a transfer within 5 s. The spool has no
+ * event stream.
+ */
 const RECHECK_MS = 2_000;
 
 interface PeerPortParts {
-  /** Under the gateway's own key. */
+  /** The tracker client that uses the gateway's own key. */
   readonly client: TrackerClient;
   readonly trust: ClusterTrust;
   readonly copies: Copies;
@@ -38,14 +42,14 @@ interface PeerPortParts {
   readonly log: Logger;
 }
 
-/** One key's means of fetching. */
+/** The context for fetching under one key. */
 export interface Fetcher {
   readonly fetching: FetchContext;
   close(): void;
 }
 
 export class PeerPort {
-  /** The gateway's own calls, which have no session. Those that need one are refused. */
+  /** The gateway's own tracker calls. It has no session, so calls that need a session are refused. */
   readonly trackers: TrackerPort;
   readonly addresses: LocalAddresses;
   readonly #parts: PeerPortParts;
@@ -105,7 +109,10 @@ export class PeerPort {
     return [this.addresses.main, ...this.addresses.others];
   }
 
-  /** @throws MtError ADDRESS_IN_USE, PERMISSION */
+  /**
+   * Starts listening, and subscribes to requests for connection reversal.
+   * @throws MtError ADDRESS_IN_USE, PERMISSION
+   */
   async open(): Promise<void> {
     const { client, log } = this.#parts;
     await this.#listenPort.open();
@@ -136,7 +143,10 @@ export class PeerPort {
     await closeResources(this.#resources);
   }
 
-  /** A ticket outlives a removal, so the trackers are asked about every peer. Without a quorum, none is admitted. */
+  /**
+   * Admits a peer after checking it at the trackers, since a ticket outlives a removal. Without a quorum, no peer is
+   * admitted.
+   */
   async #admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
     const admitted = await this.#serving.admit(hello, fingerprint);
     const bearer = { userId: admitted.ticket.user_id, fingerprint, groupId: hello.group_id };

@@ -1,4 +1,4 @@
-// The gateway's heartbeats. They keep its spools online, and tell it whether the trackers have a quorum.
+// The gateway's heartbeats. They keep its spools online, and show whether the trackers have a quorum.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { MtError, toMtError } from '../../../codec/errors.ts';
@@ -32,7 +32,7 @@ export class Presence {
     void this.#run();
   }
 
-  /** Resolves with the next heartbeat that is answered. */
+  /** Resolves with the next heartbeat response. */
   nextAnswer(): Promise<Answer> {
     return this.#next.promise;
   }

@@ -1,10 +1,11 @@
-// The gateway's list of trackers. A daemon takes its list only from a cluster that knows its session. A gateway has none, and cannot tell a
-// recovered cluster from a second one that was founded by mistake. So a cluster with another id adds its addresses, and removes none.
+// The gateway's list of trackers. A daemon takes its list only from a cluster that knows its session. A gateway has no
+// session, and cannot distinguish a recovered cluster from a second cluster that was founded by mistake. So a cluster
+// with another id adds its addresses, and removes none.
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
 
-/** The trackers of a few clusters. */
+/** The maximum number of addresses kept from earlier clusters: enough for a few. */
 const EARLIER_MAX = 16;
 
 export class TrackerList {
@@ -17,7 +18,7 @@ export class TrackerList {
     client.hints = settings.get('members_source')?.earlier ?? [];
   }
 
-  /** @param members as the connected tracker has just reported them. */
+  /** Stores the members that the connected tracker has just reported. */
   update(members: Setting<'members'>): void {
     const client = this.#client;
     const cluster = client.tracker?.clusterId;

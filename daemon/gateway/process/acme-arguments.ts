@@ -15,7 +15,7 @@ export interface AcmeArguments {
 
 type Name = 'domain' | 'email' | 'acme-directory' | 'agree-tos' | 'cert';
 
-/** @returns null without `--domain`. @throws MtError USAGE, INVALID_ARGUMENT */
+/** Parses the ACME options. @returns null without `--domain`. @throws MtError USAGE, INVALID_ARGUMENT */
 export function acmeArgumentsOf(settings: Settings<Name>): AcmeArguments | null {
   const domain = settings.read('domain', parseDomain);
   if (domain === null) {
@@ -42,7 +42,7 @@ function parseDirectory(option: string, text: string): string {
   throw new MtError('INVALID_ARGUMENT', message, `For example: ${option} ${ACME_DIRECTORY_DEFAULT}`);
 }
 
-/** Also as mail programs copy it: `Ann <ann@example.org>`, or with `mailto:`. */
+/** Parses an email address, also in the forms that mail programs copy: `Ann <ann@example.org>`, or with `mailto:`. */
 function parseEmail(option: string, text: string): string {
   const address = (/<(.*)>$/.exec(text)?.[1] ?? text).replace(/^mailto:/i, '');
   const [, local, host = ''] = /^([\w.+'=~-]{1,64})@([^\s@,/?#]+)$/.exec(address) ?? [];

@@ -19,15 +19,18 @@ import { type AcmeArguments, acmeArgumentsOf } from './acme-arguments.ts';
 import { type Network, parseProxies } from './proxies.ts';
 
 export interface GatewayArguments {
-  /** Port 0: any free one. null: every address. */
+  /** The HTTP listener's address. Port 0 means any free port; null means every address. */
   readonly listen: Address | null;
   readonly peerListen: Address | null;
-  /** null: from the listening address. */
+  /** The public URL; null derives it from the listening address. */
   readonly url: string | null;
   readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
   readonly acme: AcmeArguments | null;
   readonly proxies: readonly Network[];
-  /** `isTyped`: a person has just named the directory, so a fault in it is an error instead of a warning. */
+  /**
+   * The directory of installers. With `isTyped`, a person has just named it, so a fault in it is an error instead of a
+   * warning.
+   */
   readonly packages: { readonly path: string; readonly isTyped: boolean } | null;
   readonly trackerInfoFile: string;
   readonly clusterKeyFile: string | null;
@@ -41,13 +44,13 @@ export interface GatewayArguments {
   readonly atLogin: boolean | null;
   /** Deal with the stranded uploads, instead of running. */
   readonly stranded: StrandedArguments | null;
-  /** The words that start this gateway again from any directory. */
+  /** The arguments that start this gateway again from any directory. */
   readonly restartArgs: readonly string[];
 }
 
 export interface StrandedArguments {
   readonly copyTo: string | null;
-  /** Ids, or `all`. */
+  /** The ids of the uploads to discard, or `all`. */
   readonly discard: readonly string[];
 }
 
@@ -55,7 +58,10 @@ type Name = keyof typeof GATEWAY_OPTIONS;
 const NAMES = Object.keys(GATEWAY_OPTIONS) as Name[];
 const isSwitch = (name: Name): boolean => GATEWAY_OPTIONS[name].kind === 'switch';
 
-/** @throws MtError USAGE or INVALID_ARGUMENT, naming the option; PATH_NOT_FOUND or PERMISSION for a configuration file. */
+/**
+ * Merges the command line, the environment and the configuration file into validated arguments.
+ * @throws MtError USAGE or INVALID_ARGUMENT, naming the option; PATH_NOT_FOUND or PERMISSION for a configuration file.
+ */
 export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): GatewayArguments {
   const flags = parse(argv);
   const settings = loadSettings({ program: 'mt-gateway', table: GATEWAY_OPTIONS, flags, env });
@@ -113,7 +119,7 @@ function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {
   return { copyTo: copyTo ?? null, discard: discard?.trim().split(/[\s,]+/) ?? [] };
 }
 
-/** That of this user's daemon, else of this user's tracker. */
+/** Returns the tracker info file of this user's daemon, or else of this user's tracker. */
 function usualTrackerInfo(env: NodeJS.ProcessEnv): string {
   const ofDaemon = readLastStart(env, { dataDir: undefined, socket: env.MT_SOCKET })?.options['tracker-info'];
   const found = [ofDaemon, knownTrackers(env)].find((path) => path !== undefined && existsSync(path));

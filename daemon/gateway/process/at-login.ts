@@ -1,4 +1,5 @@
-// mt gateway --at-login and --no-at-login: makes the system start this gateway whenever its user logs in, or ends that.
+// mt gateway --at-login and --no-at-login: installs or removes the entry that starts this gateway when its user logs
+// in.
 import {
   autostartName,
   BEFORE_LOGIN_COMMAND,
@@ -7,7 +8,11 @@ import {
 } from '../../../codec/system/desktop/autostart.ts';
 import { defaultDataDir, type GatewayArguments } from './arguments.ts';
 
-/** @returns what was done. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */
+/**
+ * Installs or removes the autostart entry.
+ * @returns a message for the user.
+ * @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
+ */
 export function setAtLogin({ atLogin, dataDir, restartArgs }: GatewayArguments, env: NodeJS.ProcessEnv): string {
   const name = autostartName('mini-torrent-gateway', dataDir === defaultDataDir(env) ? null : dataDir);
   if (!atLogin) {

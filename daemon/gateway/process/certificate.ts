@@ -1,4 +1,5 @@
-// The certificate that browsers see: the operator's files, or a self-signed one that is kept, so that its fingerprint stays the same.
+// The certificate that browsers see: the configured files, or a self-signed certificate that is stored so that its
+// fingerprint stays the same.
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
@@ -11,19 +12,19 @@ import { fileError } from '../../../codec/system/files/file-error.ts';
 import { decodeText } from '../../../codec/text/typed-text.ts';
 import type { GatewayArguments } from './arguments.ts';
 
-/** A certificate that ends sooner is replaced at a start. */
+/** A self-signed certificate that expires within this time is replaced at a start. */
 const RENEWAL_MS = 60 * 24 * 3_600_000;
 
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
-  /** The first of the chain. */
+  /** The leaf certificate. */
   readonly parsed: X509Certificate;
   /** SHA-256, as browsers show it. */
   readonly fingerprint: string;
 }
 
-/** @returns null for plain HTTP, which only loopback gets. */
+/** Loads the configured or the self-signed certificate. @returns null for plain HTTP, which only loopback gets. */
 export async function certificateFor(
   { tls, listen, acme }: Pick<GatewayArguments, 'tls' | 'listen' | 'acme'>,
   host: string,
@@ -34,7 +35,7 @@ export async function certificateFor(
   return isPlain ? null : await selfSignedCertificate(ownFile, host);
 }
 
-/** @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT */
+/** Reads a certificate and its key from PEM files. @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT */
 export function readCertificate({ certFile, keyFile }: { certFile: string; keyFile: string }): Certificate {
   const [cert, key] = [certFile, keyFile].map((path) => {
     try {
@@ -56,7 +57,7 @@ export function readCertificate({ certFile, keyFile }: { certFile: string; keyFi
   }
 }
 
-/** @throws unless both are PEM and belong together. */
+/** Parses a certificate and its key. @throws unless both are PEM and belong together. */
 export function parseCertificate(cert: string, key: string): Certificate {
   createSecureContext({ cert, key });
   const parsed = new X509Certificate(cert);
@@ -65,13 +66,20 @@ export function parseCertificate(cert: string, key: string): Certificate {
   return { cert, key, parsed, fingerprint: parsed.fingerprint256 };
 }
 
-/** The host for the gateway's address: its own if the certificate is for that, and otherwise the certificate's first name. */
+/**
+ * Returns the host for the gateway's URL: `ownHost` if the certificate covers it, otherwise the certificate's first
+ * name.
+ */
 export function hostNamedBy({ parsed }: Certificate, ownHost: string): string {
   if (isForHost(parsed, ownHost)) return ownHost;
   return /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(parsed.subjectAltName ?? '')?.[1] ?? ownHost;
 }
 
-/** @param path has both the key and the certificate. @param host what people type. */
+/**
+ * Loads the self-signed certificate, or generates it if it is missing, expiring or for another host.
+ * @param path holds both the key and the certificate.
+ * @param host the name that people type.
+ */
 async function selfSignedCertificate(path: string, host: string): Promise<Certificate> {
   const files = { certFile: path, keyFile: path };
   if (existsSync(path)) {

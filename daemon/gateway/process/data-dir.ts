@@ -1,4 +1,5 @@
-// The gateway's data directory and its database. Sessions are not stored: a browser's cookie and the gateway's key make one together.
+// The gateway's data directory and its database. Sessions are not stored: they are derived from a browser's cookie and
+// the gateway's key.
 import { join } from 'node:path';
 import { newerData } from '../../../codec/causes/newer-data.ts';
 import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';
@@ -65,7 +66,7 @@ CREATE TABLE dav_aliases (       -- dav/aliases.ts
   UNIQUE (owner, directory, asked)
 ) STRICT;
 CREATE INDEX dav_aliases_by_stored ON dav_aliases (owner, directory, stored);`;
-/** Each leads from the version that is its index to the next. */
+/** Entry n migrates the database from version n to n + 1. */
 const MIGRATIONS = [VERSION_1, VERSION_2, VERSION_3, VERSION_4];
 
 export function gatewayFiles(dataDir: string) {
@@ -80,7 +81,10 @@ export function gatewayFiles(dataDir: string) {
   };
 }
 
-/** @throws MtError DATA_DIR_LOCKED, PERMISSION, DISK_FULL */
+/**
+ * Locks the data directory, and opens and migrates its database.
+ * @throws MtError DATA_DIR_LOCKED, PERMISSION, DISK_FULL
+ */
 export function openDataDir(dataDir: string): { db: Sqlite; close(): void } {
   const files = gatewayFiles(dataDir);
   try {

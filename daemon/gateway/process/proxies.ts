@@ -8,7 +8,7 @@ export interface Network {
   readonly prefixBits: number;
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses a list of IP addresses and CIDR networks. @throws MtError INVALID_ARGUMENT */
 export function parseProxies(option: string, text: string): Network[] {
   return (text.match(/[^\s,]+/g) ?? ['']).map((word) => {
     const [, host = '', bits] = /^\[?([^/%\]]*)(?:%[^/\]]+)?\]?(?:\/(\d{1,3}))?$/.exec(word) ?? [];
@@ -25,7 +25,7 @@ export function parseProxies(option: string, text: string): Network[] {
   });
 }
 
-/** @returns whether a text is an address in one of the networks. */
+/** Returns a predicate that tests whether a text is an IP address in one of the networks. */
 export function matcherOf(networks: readonly Network[]): (text: string) => boolean {
   const list = new BlockList();
   for (const { address, prefixBits } of networks) list.addSubnet(address, prefixBits, familyOf(address));

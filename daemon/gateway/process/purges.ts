@@ -1,5 +1,5 @@
-// Keeps purged content out of the cache and of WebDAV's staged copies. The gateway has no right to ask which contents were purged, so it drops
-// them all after a purge in any group, and at each start.
+// Keeps purged content out of the cache and of WebDAV's staged copies. The gateway may not query which contents were
+// purged, so it drops them all after a purge in any group, and at each start.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Presence } from '../peers/presence.ts';
 

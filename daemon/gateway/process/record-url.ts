@@ -10,14 +10,17 @@ import type { GatewayArguments } from './arguments.ts';
 
 interface Recording {
   readonly url: string;
-  /** Of the gateway's key. */
+  /** The fingerprint of the gateway's key. */
   readonly fingerprint: string;
   readonly args: GatewayArguments;
   readonly presence: Presence;
   readonly signal: AbortSignal;
 }
 
-/** @returns whether the trackers know the address. */
+/**
+ * Records the gateway's URL and key at the trackers, retrying while they lack a quorum.
+ * @returns whether they know the URL.
+ */
 export async function announce({ url, fingerprint, args, presence, signal }: Recording): Promise<boolean> {
   while (!signal.aborted) {
     const { gateway_url, is_key_known } = await presence.nextAnswer();
@@ -35,19 +38,19 @@ export async function keepKeyRecorded(recording: Recording): Promise<void> {
   const { presence, signal } = recording;
   for (let before = (await presence.nextAnswer()).is_key_known; !signal.aborted; ) {
     const { gateway_url, is_key_known } = await presence.nextAnswer();
-    // Without an address, an operator has withdrawn it.
+    // If the URL is gone too, the cluster admin has withdrawn the gateway.
     if (is_key_known === false && before !== false && gateway_url !== null) await announce(recording);
     before = is_key_known;
   }
 }
 
-/** @returns `later` if the trackers did not answer. */
+/** Runs `mt-trackerd limits`. @returns `later` if the trackers did not respond. */
 function setLimits(
   options: readonly string[],
   { trackerInfoFile, clusterKeyFile }: GatewayArguments,
   signal: AbortSignal,
 ): Promise<'recorded' | 'later' | 'refused'> {
-  // From dist/daemon/, where this module is bundled.
+  // Relative to dist/daemon/, where this module is bundled.
   const script = () => fileURLToPath(new URL('../../cluster/bin/mt-trackerd.cjs', import.meta.url));
   const key = clusterKeyFile === null ? [] : ['--cluster-key', clusterKeyFile];
   const words = [ownProgram('trackerd', script), 'limits', ...options, '--tracker-info', trackerInfoFile];

@@ -4,7 +4,11 @@ import { termsQuestion } from '../../../codec/control/acme.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { GatewayArguments } from './arguments.ts';
 
-/** @returns the arguments, with the answer among those that start the gateway again. @throws MtError USAGE */
+/**
+ * Prompts for agreement to the CA's terms if needed.
+ * @returns the arguments, with `--agree-tos` added to `restartArgs` after a prompt.
+ * @throws MtError USAGE
+ */
 export async function withAgreement(args: GatewayArguments): Promise<GatewayArguments> {
   if (args.acme === null || args.acme.hasAgreed || args.atLogin === false) return args;
   const question = termsQuestion(args.acme.directory);

@@ -1,5 +1,6 @@
-// Empties the spool. An upload leaves it as a file leaves a folder's archive, for a reason of `destroyReason`: almost always because another
-// computer has just confirmed its copy and the log has accepted the eviction. When the trackers cannot say, it stays.
+// Empties the spool. As in a folder's archive, an upload is deleted only for a reason of `destroyReason`: almost always
+// because another computer has just confirmed its copy and the log has accepted the eviction. An upload stays while the
+// trackers cannot report its state.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, nullOn, toMtError } from '../../../codec/errors.ts';
@@ -31,7 +32,7 @@ interface DrainParts {
   readonly presence: Presence;
   readonly askForProof: typeof askForProof;
   readonly log: Logger;
-  /** Called after the first pass, and after each that has changed them. */
+  /** Receives the stranded uploads after the first pass, and after each pass that has changed them. */
   readonly onStranded: (uploads: readonly Upload[]) => void;
 }
 
@@ -39,7 +40,10 @@ export class Drain {
   readonly #parts: DrainParts;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
-  /** The published uploads that the trackers do not know or refuse to speak of; and those of them that the running pass has met. */
+  /**
+   * The ids of the published uploads that the trackers do not know or refuse to report on. `#strandedNow` collects them
+   * during a pass.
+   */
   #stranded = new Set<string>();
   #strandedNow = new Map<string, Upload>();
   /** The ids that `onStranded` was last given. */
@@ -78,7 +82,7 @@ export class Drain {
     }
   }
 
-  /** @param users who have a spool here. */
+  /** Checks every settled upload once. @param users the users who have a spool here. */
   async #pass(users: readonly string[]): Promise<void> {
     const { spool } = this.#parts;
     this.#strandedNow = new Map();
@@ -115,7 +119,7 @@ export class Drain {
     );
     const proof = await this.#prove(of, hashes, checked, peers);
     await spool.exclusively(async () => {
-      // An upload of the same content that began meanwhile is a file that nobody was asked about.
+      // Skip a content if another upload of it began meanwhile, since the check did not cover that file.
       const contents = hashes
         .map((hash, at) => ({
           hash,
@@ -184,7 +188,10 @@ export class Drain {
     ).finally(close);
   }
 
-  /** The uploader has left the group, or the spool was retired. What was acknowledged stays, since it may be the only copy. */
+  /**
+   * Handles a refusal because the uploader has left the group, or the spool was retired. An acknowledged upload stays,
+   * since it may be the only copy.
+   */
   async #onRefused(uploads: readonly Upload[], error: unknown, users: readonly string[]): Promise<void> {
     const { spool, client } = this.#parts;
     if (!isMtError(error, ...REFUSALS)) throw error;
@@ -196,7 +203,10 @@ export class Drain {
     }
   }
 
-  /** When a member leaves, the trackers hand the uploads over to the spool of the group's owner. @returns those that no spool has. */
+  /**
+   * Reassigns uploads to the user whose spool the trackers now list them in: the group's owner, after a member leaves.
+   * @returns the uploads that no spool has.
+   */
   async #passOn(uploads: readonly Upload[], users: readonly string[]): Promise<readonly Upload[]> {
     const { spool, client } = this.#parts;
     const { group_id, user_id: refused } = uploads[0]!;
@@ -234,8 +244,9 @@ function isUnknown({ retired_at, purged }: Standing): boolean {
 }
 
 /**
- * A published upload never expires, since the spool may have the only copy: a restored tracker does not know it. A replaced or deleted
- * one may leave on proof, since its other copy is then in that computer's archive.
+ * Returns the reason to delete a spooled content, or null to keep it. A published upload never expires, since the spool
+ * may have the only copy: a restored tracker does not know it. A replaced or deleted upload may be deleted on proof,
+ * since its other copy is then in that computer's archive.
  */
 export function reasonToLeave(
   content: Standing & {

@@ -4,7 +4,10 @@ import { open } from 'node:fs/promises';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { FileHasher, HashRequest, PartialHash } from '../../storage/disk/hash.ts';
 
-/** Each keeps the rows of its manifest in memory. The one that has been idle longest is evicted. */
+/**
+ * The maximum number of files hashed incrementally. Each keeps the rows of its manifest in memory. The longest idle
+ * file is evicted.
+ */
 const FILES_MAX = 32;
 const { signal: NEVER } = new AbortController();
 
@@ -13,7 +16,7 @@ export interface Flushed {
   /** The file's expected size. */
   readonly sizeBytes: number;
   readonly offsetBytes: number;
-  /** None of its bytes were flushed before. */
+  /** This is the file's first flush. */
   readonly isFirst: boolean;
 }
 
@@ -44,7 +47,7 @@ export class EarlyHashes {
     if (!early.hasFailed) early.running ??= this.#catchUp(early, path).finally(() => (early.running = null));
   }
 
-  /** The manifest of a complete file. @throws as `FileHasher.hash` */
+  /** Hashes the rest of a complete file, and returns its manifest. @throws as `FileHasher.hash` */
   async finish(id: string, request: HashRequest): Promise<Manifest> {
     const early = this.#take(id, request.sizeBytes);
     await early?.running;
@@ -63,7 +66,10 @@ export class EarlyHashes {
     return { sizeBytes, partial: this.#hasher.begin(), offsetBytes: 0, running: null, hasFailed: false };
   }
 
-  /** The piece size depends on the file's size, so hashes for another size are of no use. */
+  /**
+   * Removes and returns a file's hashing state. State for another size is dropped, since the piece size depends on the
+   * file's size.
+   */
   #take(id: string, sizeBytes: number): Early | undefined {
     if (this.#files.get(id)?.sizeBytes !== sizeBytes) this.forget(id);
     const early = this.#files.get(id);

@@ -1,12 +1,15 @@
 // How files count against the spool's size.
 import { MtError } from '../../../codec/errors.ts';
 
-/** What a file counts at least, so that empty ones are bounded too. */
+/** The minimum size charged for a file, so that the number of empty files is bounded too. */
 export const FILE_BYTES_MIN = 64 * 1024;
 /** An upload of unknown length reserves space in these steps. */
 export const STEP_BYTES = 1024 * 1024;
 
-/** Nothing drains the uploads of groups that no computer syncs or keeps, so together they get only this part of the room. */
+/**
+ * The fraction of the spool available to all groups that no computer syncs or keeps, since nothing drains their
+ * uploads.
+ */
 export const UNSYNCED_SHARE = 1 / 4;
 
 export function full(): MtError {

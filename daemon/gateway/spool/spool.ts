@@ -41,7 +41,7 @@ export interface Upload {
   readonly id: string;
   readonly user_id: string;
   readonly group_id: string;
-  /** Where it was sent to. */
+  /** The target path in the group. */
   readonly path: string;
   readonly hash: string;
   readonly size_bytes: number;
@@ -53,23 +53,27 @@ export interface Incoming {
   readonly userId: string;
   readonly groupId: string;
   readonly path: string;
-  /** null: not known before the end. */
+  /** null if the size is unknown until the body ends. */
   readonly sizeBytes: number | null;
-  /** Called once there is room. It must throw if the body is cut short. */
+  /** Opens the body, once space is reserved. It must throw if the body is cut short. */
   readonly body: () => AsyncIterable<Buffer>;
-  /** @throws MtError OUTCOME_UNKNOWN, CANCELLED or CLOSED if the trackers may have taken it, and anything else if they have not. */
+  /**
+   * Publishes the upload.
+   * @throws MtError OUTCOME_UNKNOWN, CANCELLED or CLOSED if the trackers may have applied it, and anything else if they
+   * have not.
+   */
   readonly publish: (manifest: Uint8Array<ArrayBuffer>) => Promise<unknown>;
   readonly signal: AbortSignal;
-  /** Decides which partial uploads make room for it. Absent: a member without any. */
+  /** Decides which partial uploads this upload may displace. The default is a member who has none. */
   readonly sender?: Sender;
 }
 
 export interface Publishing {
-  /** Of `publish`. */
+  /** The tracker client that `publish` uses. */
   readonly client: Registrar;
   /** Sends the command under this request id. */
   readonly publish: (manifest: Uint8Array<ArrayBuffer>, request: RequestId) => Promise<unknown>;
-  /** Where it goes, if that is not the staged path. */
+  /** The target path, if it differs from the staged path. */
   readonly path?: string;
   readonly signal: AbortSignal;
 }
@@ -94,11 +98,11 @@ export class Spool implements Holder {
   readonly #io: Promise<PieceIo>;
   readonly #pool = new HashPool();
   readonly #earlyHashes = new EarlyHashes(new FileHasher(this.#pool, 1));
-  /** By group. */
+  /** The bytes charged for stored uploads, by group. */
   readonly #storedBytes: Map<string, number>;
   /** The uploads that are under way. */
   readonly #active = new Map<string, Active>();
-  /** While the drain gives contents up, nothing is published. */
+  /** Blocks publishing while the drain releases contents. */
   #draining: Promise<unknown> = Promise.resolve();
 
   constructor(parts: { db: Sqlite; directory: string; sizeBytesMax: number; log: Logger }) {
@@ -109,7 +113,8 @@ export class Spool implements Holder {
     rmSync(join(directory, 'incoming'), { recursive: true, force: true });
     makePrivateDirectory(join(directory, 'incoming'));
     syncDirectorySync(join(directory, '..'));
-    // Files are served through no symbolic link, and systemd makes the state directory of a dynamic user one.
+    // Resolve the path: files are never served through a symlink, and systemd makes a dynamic user's state directory a
+    // symlink.
     this.#directory = realpathSync.native(directory);
     this.#io = pieceIoFor(this.#directory);
     const totals = db.prepare('SELECT group_id, total(max(size_bytes, ?)) FROM uploads GROUP BY group_id');
@@ -130,10 +135,14 @@ export class Spool implements Holder {
   }
 
   /**
-   * Disposable files go first. Then a link's upload displaces that link's idle partial uploads. A member's displaces that browser's, and then
-   * those of any link, because a visitor can reserve room without sending anything. An unsynced group displaces nothing of a synced one.
-   * @param groupId without it, the limit of unsynced groups is left to the reservation that follows.
-   * @returns those that have to go. @throws MtError DISK_FULL unless this many more bytes then fit both the spool and its disk.
+   * Checks that this many more bytes fit the spool and its disk, and selects staged files to displace if needed.
+   *
+   * Disposable files go first. Then a link's upload displaces that link's idle partial uploads. A member's upload
+   * displaces that browser's, and then those of any link, because a visitor can reserve space without sending anything.
+   * An unsynced group displaces nothing of a synced group.
+   * @param groupId if absent, the limit of unsynced groups is left to the reservation that follows.
+   * @returns the staged files to discard.
+   * @throws MtError DISK_FULL
    */
   requireRoom(sizeBytes: number, sender?: Sender, groupId?: string): Staged[] {
     const isLimited = groupId !== undefined && this.synced.isUnsynced(groupId);
@@ -156,7 +165,7 @@ export class Spool implements Holder {
     throw inSpool > 0 ? full() : onDisk > 0 ? diskFull() : unsyncedFull();
   }
 
-  /** What the group's uploads take, and the largest file that fits without displacing anything. */
+  /** Returns the space that the group's uploads use, and the largest file that fits without displacing anything. */
   quotaOf(groupId: string): Quota {
     const { onDisk, inSpool, inShare } = this.#lacking(FILE_BYTES_MIN);
     const lacking = Math.max(onDisk, inSpool, this.synced.isUnsynced(groupId) ? inShare : -Infinity);
@@ -164,12 +173,18 @@ export class Spool implements Holder {
     return { usedBytes: this.#storedBytes.get(groupId) ?? 0, availableBytes };
   }
 
-  /** Call it before a reservation, so that a group whose sync has just begun is not refused as unsynced. */
+  /**
+   * Refreshes the list of synced groups if this file would exceed the unsynced quota. Call it before a reservation, so
+   * that a group whose sync has just begun is not refused.
+   */
   async refreshFor(groupId: string, sizeBytes: number): Promise<void> {
     if (this.synced.isUnsynced(groupId) && this.#lacking(sizeBytes).inShare > 0) await this.synced.refresh();
   }
 
-  /** By how many bytes a file of this size would exceed the disk, the spool, and the unsynced groups' share of both. */
+  /**
+   * Returns by how many bytes a file of this size would exceed the disk, the spool, and the unsynced groups' share of
+   * both.
+   */
   #lacking(sizeBytes: number): { onDisk: number; inSpool: number; inShare: number } {
     const disk = statfsSync(this.#directory);
     const free = (freeBytes(disk) ?? Infinity) - reserveOf(disk.blocks * (disk.frsize || disk.bsize));
@@ -184,7 +199,7 @@ export class Spool implements Holder {
     };
   }
 
-  /** What is stored or reserved: by all groups, and by the unsynced ones. */
+  /** Returns the bytes stored or reserved by all groups, and by the unsynced groups. */
   #usage(): { usedBytes: number; unsyncedBytes: number } {
     const active = [...this.#active.values()].map(({ groupId, reservedBytes }) => [groupId, reservedBytes] as const);
     const usage = { usedBytes: 0, unsyncedBytes: 0 };
@@ -195,7 +210,11 @@ export class Spool implements Holder {
     return usage;
   }
 
-  /** Resolves once the file is durable and published. @returns its size. @throws MtError DISK_FULL, CANCELLED; as `publish`. */
+  /**
+   * Receives a file in one request, and resolves once it is durable and published.
+   * @returns its size.
+   * @throws MtError DISK_FULL, CANCELLED; as `publish`.
+   */
   async accept(incoming: Incoming): Promise<number> {
     const { userId, groupId, path, sizeBytes, signal, sender } = incoming;
     await this.refreshFor(groupId, sizeBytes ?? 0);
@@ -260,8 +279,9 @@ export class Spool implements Holder {
   }
 
   /**
-   * Publishes a complete staged file that the caller holds, exactly once: after an unknown outcome, a later call gets the trackers' first
-   * answer, across restarts too. A refused file stays staged. @throws MtError NO_SUCH_FILE, DISK_FULL; as `publish`.
+   * Publishes a complete staged file exactly once. The caller must hold the file. After an unknown outcome, a later
+   * call gets the trackers' first response, across restarts too. A refused file stays staged.
+   * @throws MtError NO_SUCH_FILE, DISK_FULL; as `publish`.
    */
   async publishStaged(id: string, publishing: Publishing): Promise<void> {
     const staged = this.staging.get(id)!;
@@ -322,7 +342,7 @@ export class Spool implements Holder {
     this.#settle(upload, 'published');
   }
 
-  /** Stores the trackers' answer about a staged file. */
+  /** Records whether the trackers accepted a staged file. */
   #settle(upload: Upload, state: 'published' | 'open'): void {
     const sql = state === 'open' ? 'DELETE FROM uploads' : 'UPDATE uploads SET is_published = 1';
     this.#changeTogether(() => {
@@ -336,7 +356,10 @@ export class Spool implements Holder {
     if (state === 'open') this.#count(upload, -1);
   }
 
-  /** Ends the staged files without progress for a day. A WebDAV client was told that its file is stored, so that one becomes stranded. */
+  /**
+   * Expires the staged files without progress for a day. A WebDAV file was acknowledged to its client, so it becomes a
+   * stranded upload instead.
+   */
   async expireStaged(nowMs: number, signal: AbortSignal): Promise<void> {
     const isAcknowledged = ({ kind, state }: Staged) => kind === 'dav' && state === 'open';
     const expired = this.staging.expired(nowMs);
@@ -359,7 +382,7 @@ export class Spool implements Holder {
     }
   }
 
-  /** A page of the uploads, by group and content. */
+  /** Returns a page of the uploads, ordered by group and content. */
   list(after: Upload | undefined, limit: number): Upload[] {
     const sql = `SELECT ${COLUMNS} FROM uploads WHERE (group_id, hash, id) > (?, ?, ?) ORDER BY group_id, hash, id LIMIT ?`;
     return this.#statements.get(sql).all(after?.group_id ?? '', after?.hash ?? '', after?.id ?? '', limit) as Upload[];
@@ -371,7 +394,10 @@ export class Spool implements Holder {
       .all(groupId, hash) as Upload[];
   }
 
-  /** The drain leaves it alone. One whose outcome is unknown may be sent again, and then needs its file. */
+  /**
+   * Reports whether an upload is in progress, so that the drain must skip it. An upload with an unknown outcome may be
+   * resent, and then needs its file.
+   */
   isUnderWay({ id, is_published }: Upload): boolean {
     return this.#active.has(id) || (!is_published && this.staging.get(id)?.state === 'sent');
   }
@@ -387,7 +413,7 @@ export class Spool implements Holder {
     );
   }
 
-  /** The drain repeats it if it is lost. */
+  /** Records that an upload is published. The write is not flushed: the drain repeats it if it is lost. */
   markPublished({ id }: Pick<Upload, 'id'>): void {
     try {
       withoutFsync(this.#db, () => this.#statements.get('UPDATE uploads SET is_published = 1 WHERE id = ?').run(id));
@@ -396,7 +422,10 @@ export class Spool implements Holder {
     }
   }
 
-  /** The trackers list it under this user's spool now. The drain repeats it if it is lost. */
+  /**
+   * Records that the trackers now list an upload under this user's spool. The write is not flushed: the drain repeats
+   * it if it is lost.
+   */
   passTo({ id }: Upload, userId: string): void {
     withoutFsync(this.#db, () => this.#statements.get('UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
   }
@@ -405,14 +434,17 @@ export class Spool implements Holder {
     return join(this.#directory, id);
   }
 
-  /** Runs `work` before any upload that is not yet being published. */
+  /** Runs `work`, and holds back uploads that have not begun publishing until it is done. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     const running = work();
     this.#draining = running.catch(() => {});
     return running;
   }
 
-  /** The one place that deletes an upload. `refused`: it was never acknowledged or published. `missing`: its file is gone already. */
+  /**
+   * Deletes an upload. This is the only place that does. `refused`: it was never acknowledged or published. `missing`:
+   * its file is gone already.
+   */
   async destroy(upload: Upload, reason: DestroyReason | 'refused' | 'missing'): Promise<void> {
     await rm(join(this.#directory, upload.id), { force: true });
     const { changes } = withoutFsync(this.#db, () =>
@@ -447,7 +479,7 @@ export class Spool implements Holder {
     return await this.#manifestOf(staged.id, file, staged.offset_bytes, signal);
   }
 
-  /** One transaction, which is not flushed. */
+  /** Runs `work` in one transaction, without fsync. */
   #changeTogether<T>(work: () => T): T {
     return withoutFsync(this.#db, this.#db.transaction(work));
   }
@@ -466,13 +498,19 @@ export class Spool implements Holder {
     else this.#storedBytes.set(group_id, bytes);
   }
 
-  /** Read at each use, so that a data directory can be moved. Receivers verify every piece. */
+  /**
+   * Returns the identity of an upload's file. It is read at each use, so that a data directory can be moved. Receivers
+   * verify every piece.
+   */
   #identityOf({ id }: Pick<Upload, 'id'>): FileIdentity | null {
     const stats = statSync(join(this.#directory, id), { bigint: true, throwIfNoEntry: false });
     return stats ? identityOf(stats) : null;
   }
 
-  /** For the reader, and for peers. The spool confirms nothing, since it is about to give up its own copy. */
+  /**
+   * Yields the spool's copies of a content, for the reader and for peers. They never serve as proof, since the spool is
+   * about to evict them.
+   */
   *find({ groupId, manifestHash }: ContentKey): Generator<LocalCopy> {
     const root = this.#directory;
     for (const upload of this.withContent(groupId, hexOf(manifestHash))) {
@@ -493,7 +531,7 @@ export class Spool implements Holder {
   }
 }
 
-/** Whether the trackers may have applied a command that ended with this error. */
+/** Reports whether the trackers may have applied a command that failed with this error. */
 function mayHaveApplied(error: unknown): boolean {
   return isMtError(error, 'OUTCOME_UNKNOWN', 'CANCELLED', 'CLOSED', 'INTERNAL') || !isMtError(error);
 }

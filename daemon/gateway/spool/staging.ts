@@ -1,11 +1,12 @@
-// Staged files: durable, counted against the spool, and not published. They are partial uploads, and WebDAV's temporary files.
+// Staged files: durable, counted against the spool, and not published. They are partial uploads, and WebDAV's temporary
+// files.
 //
 //   add ──▶ open ──Spool.publishStaged──▶ sent ──▶ published
 //            ▲ ╰─append                    │
 //            ╰───────────refused───────────╯
 //
-// A staged file has its final name in the spool from the start. While it is `open` it belongs to its row here, and from `sent` on to its
-// row in `uploads`. The row here then only answers a sender who asks again.
+// A staged file has its final name in the spool from the start. While it is `open` it belongs to its row here, and from
+// `sent` on to its row in `uploads`. The row here then only serves repeated requests.
 
 import { randomBytes } from 'node:crypto';
 import { constants, renameSync } from 'node:fs';
@@ -23,13 +24,16 @@ import type { EarlyHashes } from './early-hashes.ts';
 import { diskFull, FILE_BYTES_MIN, STEP_BYTES } from './room.ts';
 import { UploadWriter } from './upload-writer.ts';
 
-/** A staged file's life after its last progress. */
+/** How long a staged file is kept after its last progress. */
 export const STAGED_TTL_MS = 24 * 60 * 60_000;
 
-/** Whose file it is: a browser's, a link's visitor's, or a WebDAV client's. `disposable`: a WebDAV client's, and nothing is lost with it. */
+/**
+ * The source of a staged file: a browser, a link's visitor, or a WebDAV client. `disposable` is a WebDAV client's file
+ * that may be deleted without loss.
+ */
 export interface Sender {
   readonly kind: 'member' | 'link' | 'dav' | 'disposable';
-  /** Identifies the credential, and is no secret. */
+  /** Identifies the credential. It is not secret. */
   readonly owner: string;
 }
 
@@ -37,7 +41,7 @@ export interface NewStaged extends Sender {
   readonly user_id: string;
   readonly group_id: string;
   readonly path: string;
-  /** The sender's own name for it, unique for the owner. */
+  /** The sender's own name for the file, unique for the owner. */
   readonly key: string | null;
   /** JSON, for the route that publishes it. */
   readonly details: string;
@@ -45,9 +49,9 @@ export interface NewStaged extends Sender {
 
 export interface Staged extends NewStaged {
   readonly id: string;
-  /** Reserved. */
+  /** The bytes reserved. */
   readonly size_bytes: number;
-  /** Flushed to the disk. */
+  /** The bytes flushed to the disk. */
   readonly offset_bytes: number;
   readonly touched_at: number;
   readonly state: 'open' | 'sent' | 'published';
@@ -67,7 +71,7 @@ interface StagingParts {
   readonly directory: string;
   readonly hashes: EarlyHashes;
   readonly io: Promise<PieceIo>;
-  /** @throws MtError DISK_FULL */
+  /** Ensures that this many more bytes fit. @throws MtError DISK_FULL */
   readonly makeRoom: (sizeBytes: number, file: NewStaged) => void;
   readonly onReceived: (bytes: number) => void;
 }
@@ -76,7 +80,7 @@ export class Staging {
   readonly #parts: StagingParts;
   readonly #db: Sqlite;
   readonly #statements = new StatementCache((sql) => this.#db.prepare(sql));
-  /** Those with a request in progress. */
+  /** The files with a request in progress, by id. */
   readonly #held = new Map<string, Held>();
 
   constructor(parts: StagingParts) {
@@ -92,12 +96,12 @@ export class Staging {
     return this.#select('owner = ? AND key = ?', owner, key)[0];
   }
 
-  /** Those that are not known to be published, the longest idle first. */
+  /** Returns an owner's files that are not known to be published, the longest idle first. */
   of(owner: string): Staged[] {
     return this.#select("state IN ('open', 'sent') AND owner = ? ORDER BY touched_at, rowid", owner);
   }
 
-  /** The open ones without a request in progress, the longest idle first. */
+  /** Returns the open files without a request in progress, the longest idle first. */
   idle(kind: Sender['kind'], owner: string | null = null): Staged[] {
     const where = "state = 'open' AND kind = ? AND owner = coalesce(?, owner) ORDER BY touched_at, rowid";
     return this.#select(where, kind, owner).filter(({ id }) => !this.#held.has(id));
@@ -107,13 +111,16 @@ export class Staging {
     return this.#select('touched_at <= ?', nowMs - STAGED_TTL_MS).filter(({ id }) => !this.#held.has(id));
   }
 
-  /** Who has partial uploads. */
+  /** Returns the senders that have partial uploads. */
   senders(): (Sender & Pick<Staged, 'group_id'>)[] {
     const sql = "SELECT DISTINCT kind, owner, group_id FROM staged WHERE state = 'open' AND kind IN ('member', 'link')";
     return this.#statements.get(sql).all() as Staged[];
   }
 
-  /** The open ones, or those of one owner: what they count against the spool, and how much of their size is not on the disk yet. */
+  /**
+   * Sums the open files, optionally of one owner: the space charged to the spool, and how much of their size is not on
+   * the disk yet.
+   */
   totals(owner: string | null = null): {
     count: number;
     sizeBytes: number;
@@ -125,7 +132,7 @@ export class Staging {
     return this.#statements.get(sql).get(FILE_BYTES_MIN, owner) as never;
   }
 
-  /** What the open ones count against the spool. */
+  /** Returns the space charged for open files, by group. */
   reservedByGroup(): [groupId: string, bytes: number][] {
     const sql = "SELECT group_id, total(max(size_bytes, ?)) FROM staged WHERE state = 'open' GROUP BY group_id";
     return this.#statements.get(sql).raw().all(FILE_BYTES_MIN) as never;
@@ -135,7 +142,10 @@ export class Staging {
     return join(this.#parts.directory, id);
   }
 
-  /** Reserves room. It is durable after the first `append`. @throws MtError DISK_FULL */
+  /**
+   * Adds a staged file and reserves its space. The row is durable after the first `append`.
+   * @throws MtError DISK_FULL
+   */
   add(file: NewStaged, sizeBytes: number): Staged {
     this.#parts.makeRoom(sizeBytes, file);
     const { kind, owner, user_id, group_id, path, key, details } = file;
@@ -179,8 +189,8 @@ export class Staging {
   }
 
   /**
-   * Runs one request's work on a file. An earlier request is told that it is superseded, and is waited for: after a gap in the network its
-   * connection may be dead without anybody knowing. If there is none, the file is held before this returns.
+   * Runs `work` with exclusive access to a file. An earlier request is aborted and awaited, since its connection may
+   * have died unnoticed. Without an earlier request, the file is held before this call returns.
    */
   async hold<T>(id: string, work: (superseded: AbortSignal) => Promise<T>): Promise<T> {
     for (let held = this.#held.get(id); held; held = this.#held.get(id)) {
@@ -216,7 +226,7 @@ export class Staging {
     /** null: the file's name may not be durable. */
     let flushedBytes = offsetBytes > 0 ? offsetBytes : null;
     try {
-      // The row comes first, since a file without one is never deleted.
+      // The row comes first, since a file without a row is never deleted.
       if (flushedBytes === null) await syncStore(this.#db);
       await using file = await open(this.fileOf(staged), constants.O_RDWR | constants.O_CREAT, 0o600);
       const { size } = await file.stat();
@@ -256,7 +266,7 @@ export class Staging {
     }
   }
 
-  /** Not durable before the database's next flush. */
+  /** Updates a file's row. The change is not durable before the database's next flush. */
   update(id: string, changes: Partial<Omit<Staged, 'id'>>): void {
     const assignments = Object.keys(changes).map((column) => `${column} = @${column}`);
     this.#run(`UPDATE staged SET ${assignments.join(', ')} WHERE id = @id`, { ...changes, id });
@@ -267,12 +277,15 @@ export class Staging {
     return syncStore(this.#db);
   }
 
-  /** Forgets one that no other request holds, and frees its room at once. A file that was sent to the trackers stays, for the drain. */
+  /**
+   * Deletes a staged file that no other request holds, and frees its space at once. If it was sent to the trackers, its
+   * bytes stay for the drain.
+   */
   discard({ id }: Pick<Staged, 'id'>): void {
     this.#parts.hashes.forget(id);
     const doomed = join(this.#parts.directory, 'incoming', id);
     try {
-      // Deleting a large file takes long.
+      // Rename now and delete in the background, since deleting a large file takes long.
       if (this.get(id)?.state === 'open') renameSync(this.fileOf({ id }), doomed);
     } catch (error) {
       if (errnoOf(error) !== 'ENOENT') throw error;
@@ -281,7 +294,7 @@ export class Staging {
     this.#run('DELETE FROM staged WHERE id = @id', { id });
   }
 
-  /** Forgets one whose file is missing or too short. @returns the error for its sender. */
+  /** Discards a staged file whose bytes are missing or truncated. @returns the error for its sender. */
   lost(staged: Staged): MtError {
     this.discard(staged);
     return new MtError('NO_SUCH_FILE', 'The server no longer has this upload', 'Send the file again.');

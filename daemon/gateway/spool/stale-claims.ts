@@ -1,5 +1,5 @@
-// Releases the contents for which the trackers count this gateway though they have left its spool. Trackers that went back in time have
-// forgotten those evictions. That ends every connection to them, so the claims are checked once for each connection.
+// Releases contents that have left the spool but for which the trackers still list this gateway, as they do after a
+// restore. A restore closes every connection to the trackers, so the claims are checked once per connection.
 import { nullOn } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { pagesOf } from '../../../codec/pages.ts';
@@ -9,7 +9,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
 
-/** The trackers' answers once a spool was retired, or its user has left the group. */
+/** The trackers' error codes once a spool was retired, or its user has left the group. */
 export const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
 
 export class StaleClaims {
@@ -23,7 +23,7 @@ export class StaleClaims {
     this.#client = client;
   }
 
-  /** @param user_id who has a spool here. @throws MtError */
+  /** Releases the stale claims of one user's spool, unless they were checked on this connection. @throws MtError */
   async release(user_id: string, signal: AbortSignal): Promise<void> {
     const spool = this.#spool;
     const client = this.#client;

@@ -1,14 +1,15 @@
-// Request ids that outlive the process, so that a staged file is published once however often its sender asks. The trackers keep a reply
-// until a later request of the same client acknowledges it. So a client with a request whose outcome is unknown is not used again.
+// Request ids that outlive the process, so that a staged file is published once however often its sender retries. The
+// trackers keep a reply until a later request of the same client acknowledges it. So a client with a request whose
+// outcome is unknown is not used again.
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { RequestIds } from '../../network/trackers/request-ids.ts';
 
 export interface TakenRequest {
   readonly request: RequestId;
-  /** Its outcome is stored durably, and the trackers may forget it. */
+  /** Lets the trackers forget the request. Call it once the outcome is stored durably. */
   release(): void;
-  /** It may be sent again at any later time. */
+  /** Retires the client id, so that the request may be resent at any later time. */
   keep(): void;
 }
 
@@ -16,7 +17,10 @@ export type Registrar = Pick<TrackerClient, 'registerClient'>;
 
 const current = new WeakMap<Registrar, Promise<RequestIds>>();
 
-/** @throws MtError NO_QUORUM, TRACKER_UNREACHABLE, OVERLOADED */
+/**
+ * Allocates a request id, registering a client if needed.
+ * @throws MtError NO_QUORUM, TRACKER_UNREACHABLE, OVERLOADED
+ */
 export async function takeRequest(client: Registrar): Promise<TakenRequest> {
   const asked = current.get(client) ?? client.registerClient({}).then((id) => new RequestIds(id));
   const keep = (): void => void (current.get(client) === asked && current.delete(client));

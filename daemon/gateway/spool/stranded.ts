@@ -39,7 +39,7 @@ export function recordStranded(dataDir: string, uploads: readonly Upload[]): voi
   replaceFileSync(gatewayFiles(dataDir).stranded, JSON.stringify(rows), { isDurable: true });
 }
 
-/** Oldest first. @throws MtError PATH_NOT_FOUND, PERMISSION */
+/** Lists the stranded uploads, oldest first. @throws MtError PATH_NOT_FOUND, PERMISSION */
 export function listStranded(dataDir: string): Stranded[] {
   const file = gatewayFiles(dataDir).stranded;
   try {
@@ -55,7 +55,11 @@ export function listStranded(dataDir: string): Stranded[] {
   }
 }
 
-/** Copies it durably to `<directory>/<group>/<path>`. If another file is there, the copy's name gets the upload's id. @returns its path. */
+/**
+ * Copies an upload durably to `<directory>/<group>/<path>`. If another file is there, the copy's name gets the upload's
+ * id.
+ * @returns the copy's path.
+ */
 export async function copyStranded(dataDir: string, upload: Stranded, directory: string): Promise<string> {
   const source = fileOf(dataDir, upload);
   const wanted = resolve(directory, upload.group_id, upload.path);
@@ -84,7 +88,7 @@ export async function copyStranded(dataDir: string, upload: Stranded, directory:
   );
 }
 
-/** The gateway frees its room when it finds the file missing. */
+/** Deletes an upload's file. The gateway frees the quota when it finds the file missing. */
 export async function discardStranded(dataDir: string, upload: Stranded): Promise<void> {
   await rm(fileOf(dataDir, upload), { force: true }).catch((cause: unknown) => {
     throw fileError(cause, `The upload ${upload.id} cannot be deleted`);

@@ -1,5 +1,6 @@
-// Ends the staged files that nobody can finish: those without progress for a day, and the partial uploads of a link that has ended or of a
-// browser that may no longer write. The gateway stores no credential, so it asks the trackers by their hashes.
+// Discards the staged files that nobody can finish: those without progress for a day, and the partial uploads of a link
+// that is no longer valid or of a browser that may no longer write. The gateway stores no credentials, so it queries
+// the trackers by their hashes.
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
@@ -10,7 +11,7 @@ import type { Spool } from './spool.ts';
 
 const SWEEP_MS = 3_000;
 
-/** Resolves when the signal aborts. */
+/** Sweeps periodically until the signal aborts. */
 export async function sweepStaged(spool: Spool, client: TrackerClient, log: Logger, signal: AbortSignal) {
   while (!signal.aborted) {
     for (const step of [() => spool.expireStaged(Date.now(), signal), () => dropRefused(spool, client, signal)]) {
@@ -32,7 +33,8 @@ async function dropRefused({ staging }: Spool, client: TrackerClient, signal: Ab
     );
     const { allowed } = await client.read('check_senders', { senders }, { signal });
     for (const { kind, owner, group_id } of some.filter((_, at) => !allowed[at])) {
-      // A request in progress ends by its own check. One that was sent to the trackers keeps its answer, for a link that is resumed.
+      // A request in progress stops by its own check. A file that was sent to the trackers keeps its outcome, in case
+      // the link is resumed.
       for (const staged of staging.idle(kind, owner)) if (staged.group_id === group_id) staging.discard(staged);
     }
   }

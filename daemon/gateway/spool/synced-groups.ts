@@ -4,7 +4,10 @@ import { HEARTBEAT_MS } from '../../../codec/limits.ts';
 import type { Presence } from '../peers/presence.ts';
 
 export class SyncedGroups {
-  /** null: no group is limited, because none is synced and needs the room, or because the trackers do not tell. */
+  /**
+   * The ids of the synced groups. null limits no group: either none is synced and needs the space, or the trackers do
+   * not report them.
+   */
   #ids: ReadonlySet<string> | null = null;
   #next: Promise<unknown> = Promise.resolve();
 
@@ -13,7 +16,7 @@ export class SyncedGroups {
     return this.#ids?.has(groupId) === false;
   }
 
-  /** Until the first answer, every group is limited. */
+  /** Updates the list from each heartbeat. Until the first response, every group is limited. */
   async follow(presence: Pick<Presence, 'nextAnswer'>): Promise<never> {
     this.#ids = new Set();
     for (;;) {
@@ -24,7 +27,7 @@ export class SyncedGroups {
     }
   }
 
-  /** Waits for the next heartbeat, unless the trackers do not answer it. */
+  /** Waits for the next heartbeat response, for at most two intervals. */
   async refresh(): Promise<void> {
     await Promise.race([this.#next, sleep(2 * HEARTBEAT_MS, null, { ref: false })]);
   }

@@ -27,7 +27,10 @@ export class UploadWriter {
     this.#flushAtBytes = parts.offsetBytes + FLUSH_BYTES;
   }
 
-  /** @throws NodeJS.ErrnoException, also that of an earlier flush. */
+  /**
+   * Appends a chunk, and starts a flush every FLUSH_BYTES.
+   * @throws NodeJS.ErrnoException, also that of an earlier flush.
+   */
   async write(chunk: Buffer): Promise<void> {
     const { file, io } = this.#parts;
     for (let done = 0; done < chunk.length; )
@@ -39,7 +42,10 @@ export class UploadWriter {
     this.flush().catch(() => {});
   }
 
-  /** After a failed flush every later one fails too, since the kernel may have dropped the bytes. */
+  /**
+   * Makes the written bytes durable. After a failed flush every later flush fails too, since the kernel may have
+   * dropped the bytes.
+   */
   flush(): Promise<void> {
     this.#flushing = this.#flushing.then(() => this.#parts.flushTo(this.offsetBytes));
     return this.#flushing;

@@ -4,9 +4,7 @@ import { Limiter } from './limiter.ts';
 
 /** The fraction of the foreground downloads' rate. */
 const PART = 1 / 10;
-/**
- * A floor that keeps background connections alive, and leaves the link free for a foreground download's first bytes.
- */
+/** A floor that keeps background connections alive, and leaves bandwidth for a foreground download's first bytes. */
 const BYTES_PER_S_MIN = 64 * 1024;
 
 export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
@@ -24,13 +22,16 @@ export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
       : Math.min(this.#own.rate, this.#line.rate);
   }
 
-  /** @param bytesPerS the rate of all foreground downloads; null if there is none. */
+  /**
+   * Sets the limit to a fraction of the foreground rate.
+   * @param bytesPerS the rate of all foreground downloads; null if there is none.
+   */
   yieldTo(bytesPerS: number | null): void {
     const rate = bytesPerS === null ? 0 : Math.max(BYTES_PER_S_MIN, Math.round(bytesPerS * PART));
     if (rate !== this.#own.rate) this.#own.setRate(rate);
   }
 
-  /** As Limiter.take. */
+  /** Takes tokens from both limiters. See Limiter.take. */
   take(bytes: number, key: string, grant: () => void): boolean {
     const onOwn = () => {
       if (this.#line.take(bytes, key, grant)) grant();

@@ -11,9 +11,15 @@ interface PoolSize {
   readonly keptMax: number;
 }
 
-/** 48 MiB, reached with a hundred slow receivers. One receiver needs two buffers for each connection. */
+/**
+ * The pool of block buffers: 48 MiB, reached with a hundred slow receivers. One receiver needs two buffers for each
+ * socket.
+ */
 const BLOCK_BUFFERS: PoolSize = { contentBytes: BLOCK_SIZE, countMax: 192, keptMax: 16 };
-/** Few links can be fast at once. Without such a buffer, a piece is sent in blocks. */
+/**
+ * The pool of whole-piece buffers. It is small, since few connections can be fast at once. Without such a buffer, a
+ * piece is sent in blocks.
+ */
 export const PIECE_BUFFERS: PoolSize = { contentBytes: RUN_PIECE_SIZE_MAX, countMax: 16, keptMax: 4 };
 /** One user's share of a pool. */
 const USER_PART = 1 / 4;
@@ -29,7 +35,7 @@ export class BufferPool {
     this.#size = size;
   }
 
-  /** A buffer for one block frame, or null if the pool or this user's quota is exhausted (see `whenFree`). */
+  /** Returns a buffer for one block frame, or null if the pool or this user's quota is exhausted (see `whenFree`). */
   take(userId: string): Buffer | null {
     if (!this.#mayHold(userId)) return null;
     const buffer = this.#free.pop() ?? this.#make();
@@ -46,7 +52,7 @@ export class BufferPool {
     }
   }
 
-  /** @param userId the user for whom it was taken. */
+  /** Returns a buffer to the pool, and wakes one waiter. @param userId the user for whom it was taken. */
   give(buffer: Buffer, userId: string): void {
     const left = this.#held.get(userId)! - 1;
     if (left > 0) this.#held.set(userId, left);

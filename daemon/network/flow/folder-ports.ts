@@ -1,5 +1,5 @@
-// The interfaces between synced folders and the data plane. A folder asks for content and serves content; the data plane never changes a
-// folder's files or rows, and registers no share for them.
+// The interfaces between synced folders and the data plane. A folder requests and serves content; the data plane never
+// changes a folder's files or rows, and registers no share for them.
 
 import type { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
@@ -30,7 +30,7 @@ export interface BatchRequest {
   readonly groupId: string;
   /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
   readonly items: readonly WantedContent[];
-  /** The root of the folder that asks, and the hashes that it has just failed to find among its own files. */
+  /** The root of the requesting folder, and the hashes that it has just failed to find among its own files. */
   readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> };
   readonly signal: AbortSignal;
   /** Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error. */
@@ -43,7 +43,10 @@ export interface StagingRequest extends WantedContent {
   readonly destination: string;
   /** The destinations of unfinished transfers of the file's earlier versions, which are not running. The first that exists is continued. */
   readonly predecessors?: readonly string[];
-  /** Told how many more bytes of disk space the transfer needs, before it writes any. It may throw, which ends the transfer. */
+  /**
+   * Called with the additional disk space that the transfer needs, before it writes anything. Throwing stops the
+   * transfer.
+   */
   readonly claimSpace?: (bytes: number) => void;
   /** Aborting stops the transfer and keeps its verified pieces. */
   readonly signal: AbortSignal;
@@ -55,9 +58,16 @@ export interface StagedContent extends FetchedContent {
 }
 
 export interface FolderTransfers {
-  /** Copies on this computer are used first. @returns the error of each item that did not arrive, by index. @throws MtError if the trackers cannot be asked. */
+  /**
+   * Fetches many small files, from copies on this computer if possible.
+   * @returns the error of each item that did not arrive, by index.
+   * @throws MtError if the trackers cannot be queried.
+   */
   fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>>;
-  /** Resolves when the verified content is durable at `destination`. @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY … */
+  /**
+   * Fetches one content, and resolves when it is verified and durable at `destination`.
+   * @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY …
+   */
   fetchToStaging(request: StagingRequest): Promise<StagedContent>;
   /** Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. */
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
@@ -67,7 +77,10 @@ export interface FolderTransfers {
 export type RemoteHolder = Result<TrackerApi, 'locate_holders'>['holders'][number];
 
 export interface ProofTransfers {
-  /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
+  /**
+   * Requests that another daemon confirm its copies. Never fails: an unreachable daemon confirms nothing.
+   * @returns `older` for a daemon of an older release.
+   */
   askForProof(
     groupId: string,
     holder: RemoteHolder,
@@ -78,7 +91,10 @@ export interface ProofTransfers {
 
 /** The files of the logged-in user's folders by name, for downloads. */
 export interface NamedFolderFiles {
-  /** The versions that folders have under this name, the best first. `all` includes files that have changed since. */
+  /**
+   * Returns the versions that folders have under this name, the best first. `all` includes files that have changed
+   * since.
+   */
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
   /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
   isUnpublished(path: string): boolean;

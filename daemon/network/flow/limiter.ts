@@ -30,19 +30,19 @@ export class Limiter {
     return this.#bytesPerS;
   }
 
-  /** Takes effect at once, also for waiting requests. */
+  /** Changes the rate at once, also for waiting requests. */
   setRate(bytesPerS: number): void {
     assert(bytesPerS >= 0);
     const nowMs = performance.now();
     let tokens = this.#bucket.tokensAt(nowMs);
-    // A debt is time: bytes sent at the old rate are not charged at the new one.
+    // Scale a debt so that it lasts equally long: bytes sent at the old rate are not charged at the new rate.
     if (tokens < 0) tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
     this.#bytesPerS = bytesPerS;
     this.#bucket = new TokenBucket({ perSecond: bytesPerS, burst: (bytesPerS * BURST_MS) / 1000 }, nowMs, tokens);
     this.#serve();
   }
 
-  /** How much content to release at a time. */
+  /** Returns how many bytes to send at a time under the current rate. */
   releaseSize(max: number): number {
     if (this.#bytesPerS === 0) return max;
     return Math.min(max, Math.max(RELEASE_BYTES_MIN, Math.floor((this.#bytesPerS * RELEASE_MS) / 1000)));

@@ -41,43 +41,45 @@ export interface Downloads {
    * daemon.
    */
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer>;
-  /** Every download this daemon remembers, oldest first. */
+  /** Lists every download that this daemon remembers, oldest first. */
   list(): DownloadRow[];
-  /** Which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */
+  /** Returns which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */
   pieces(file: FileRef): Result<ControlApi, 'show_pieces'>;
-  /** @throws MtError NO_SUCH_DOWNLOAD; pausing a paused download is no error. */
+  /** Pauses a download. Idempotent. @throws MtError NO_SUCH_DOWNLOAD */
   pause(file: FileRef): Promise<void>;
   resume(file: FileRef): Promise<void>;
-  /** Deletes the `.part` file and tells the trackers. A finished download is only removed from the list. */
+  /** Deletes the `.part` file and notifies the trackers. A finished download is only removed from the list. */
   cancel(file: FileRef): Promise<void>;
   /** Applies the values that are not null, also to running transfers. Returns the resulting limits. */
   limits(change: { readonly up: number | null; readonly down: number | null }): TransferLimits;
-  /** The current content rates over all transfers in bytes per second, and the totals since the daemon started. */
+  /**
+   * Returns the current content rates over all transfers in bytes per second, and the totals since the daemon started.
+   */
   rates(): {
     readonly upload: number;
     readonly download: number;
     readonly bytesUploaded: number;
     readonly bytesDownloaded: number;
   };
-  /** For the heartbeat: verified pieces of each running download, in its wire form. */
+  /** Returns the verified pieces of each running download, in the heartbeat's wire form. */
   partials(): Params<TrackerApi, 'heartbeat'>['downloads'];
 }
 
 /** Session events from the control plane. They take effect at once. */
 export interface DataPlaneEvents {
   /**
-   * After a login or resume, this user's interrupted downloads continue. null (logout) stops everything and deletes
+   * Resumes this user's interrupted downloads after a login or resume. null (logout) stops everything and deletes
    * nothing.
    */
   onSession(userId: string | null): void;
   /** Disconnects this user: only one daemon if a fingerprint is given, and in all groups if `groupId` is null. */
   onRevoked(revoked: { userId: string; fingerprint: string | null; groupId: string | null }): void;
   /**
-   * Our tickets of an older epoch are renewed, and those of peers are soon refused.
+   * Called when a group's epoch changes. Our older tickets are renewed, and those of peers are soon refused.
    * @param isGap the epoch comes from a snapshot, so it is unknown who left meanwhile.
    */
   onEpoch(groupId: string, epoch: number, isGap: boolean): void;
-  /** The event stream restarted, so earlier events may have been missed. */
+  /** Called when the event stream restarts, so that earlier events may have been missed. */
   onGap(): void;
   /**
    * Ends the uploads of this share or file, except those of the content whose manifest hash is `but`. A download of a
@@ -86,7 +88,7 @@ export interface DataPlaneEvents {
   onShareStopped(file: FileRef, but?: Uint8Array): void;
   onFileRemoved(file: FileRef): void;
   onGroupLeft(groupId: string): void;
-  /** A peer that cannot reach this daemon requests connection reversal. */
+  /** Called when a peer that cannot reach this daemon requests connection reversal. */
   onCalled(call: PeerCall): void;
 }
 
@@ -100,7 +102,7 @@ export interface FetchRequest {
   readonly partPath: string;
   readonly mapPath: string;
   readonly signal: AbortSignal;
-  /** Only from this user's daemons; null or absent: from all. */
+  /** Restricts the sources to this user's daemons; null or absent allows all. */
   readonly peer?: string | null;
   /** Reports why the fetch is stalled; null when it is not. */
   readonly onStall: (why: string | null) => void;
@@ -132,14 +134,14 @@ export interface VersionStanding {
 
 /** What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN. */
 export interface TrackerPort {
-  /** This method and the next two use `file.version`, or the newest version without it. */
+  /** Returns a file's seeders and a ticket, for `file.version` or else the newest version. */
   locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;
   locateBatch(
     groupId: string,
     items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
     options: { signal: AbortSignal; timeoutMs?: number },
   ): Promise<LocatedBatch>;
-  /** The encoded manifest, not yet checked against its hash. */
+  /** Returns the encoded manifest, not yet checked against its hash. Selects the version as `locateFile` does. */
   getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
   /** Whether this content is the listed file's, or was one of its earlier versions. */
   hasVersion(
@@ -152,47 +154,55 @@ export interface TrackerPort {
     manifestHash: Uint8Array,
     options?: { signal?: AbortSignal; timeoutMs?: number },
   ): Promise<void>;
-  /** Takes back `beginDownload`, at once and not through the outbox: delivered late, it could end a complete copy. */
+  /**
+   * Undoes `beginDownload`. It bypasses the outbox, because a late delivery could remove the record of a complete copy.
+   */
   dropCopy(file: FileRef, manifestHash: Uint8Array, options: { timeoutMs: number }): Promise<void>;
-  /** For each ticket bearer, in order: whether it is still logged in on that daemon and a member of the group. */
+  /**
+   * Reports for each ticket bearer, in order, whether it is still logged in on that daemon and a member of the group.
+   */
   checkBearers(
     bearers: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<readonly ('valid' | 'logged_out' | 'left')[]>;
   /**
-   * Asks an unreachable peer to dial this daemon. It will identify itself with `call`.
-   * @returns where the sharer's tracker sees it, and `from`, the local end to punch from until `signal` aborts (absent: `localEnd`).
+   * Requests that an unreachable peer dial this daemon. The peer will identify itself with `call`.
+   * @returns the peer's address as its tracker sees it, and `from`, the local end to punch from until `signal` aborts
+   * (absent: `localEnd`).
    */
   callPeer(
     file: VersionRef,
     peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly call: string },
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<Result<TrackerApi, 'call_peer'> & { readonly from?: Address }>;
-  /** The local address of the tracker connection, or null without a direct one. */
+  /** Returns the local address of the tracker connection, or null without a direct connection. */
   localEnd(): Address | null;
-  /** A new stream to the port of the tracker with this number, before TLS. @throws if it cannot be reached. */
+  /** Opens a stream to the port of the tracker with this number, before TLS. @throws if it cannot be reached. */
   connectTo(tracker: number, signal: AbortSignal): Promise<Duplex>;
-  /** Tells the trackers that a source was banned; in the background, and once. */
+  /** Reports a banned source to the trackers, once and in the background. */
   reportPeer(file: FileRef, peer: { userId: string; fingerprint: string }, reason: BanReason): void;
   /**
-   * Watches until `signal` aborts, across failovers. The first event after each reconnect has `reset`. If the trackers
-   * do not know the file, an event has `removed`.
+   * Watches a file's seeders until `signal` aborts, across failovers. The first event after each reconnect has `reset`.
+   * If the trackers do not know the file, an event has `removed`.
    */
   watchFile(file: VersionRef, onEvent: (event: WatchFileEvent) => void, signal: AbortSignal): void;
-  /** null while a tracker is reachable, otherwise the error. */
+  /** Returns null while a tracker is reachable, otherwise the error. */
   connectionError(): { readonly code: string; readonly message: string } | null;
 }
 export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
 
 /** What downloads need of the share registry: its shares by name. */
 export interface SharePort {
-  /** @param manifestHash selects a version. Without it, the one that is shared under that name. */
+  /**
+   * Returns a servable share.
+   * @param manifestHash selects a version. The default is the version shared under that name.
+   */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null;
-  /** The last share under this name, even if its file has changed. It may still serve as a basis. */
+  /** Returns the last share under this name, even if its file has changed. It may still serve as a basis. */
   copyOf(file: FileRef): ServableShare | null;
-  /** Versions that were recorded at this path. The file there may be one of them, or none. */
+  /** Returns the versions that were recorded at this path. The file there may be one of them, or none. */
   copiesAt(file: FileRef, path: string): readonly ServableShare[];
-  /** The group's newest version, when what is shared from here is an earlier one; else null. */
+  /** Returns the group's newest version if this daemon shares an earlier version, otherwise null. */
   newerVersion(file: FileRef): number | null;
   /** Marks a share as missing or changed, and stops serving it. */
   reportChanged(file: FileRef, state: 'missing' | 'changed', manifestHash?: Uint8Array): void;
@@ -205,7 +215,7 @@ export interface SharePort {
    * @returns null, or a warning if the trackers do not know of it yet.
    */
   addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null>;
-  /** Tells the trackers, through the outbox, that a download of this content was cancelled. */
+  /** Notifies the trackers, through the outbox, that a download of this content was cancelled. */
   giveUp(file: FileRef, manifestHash: Uint8Array): void;
 }
 
@@ -214,13 +224,13 @@ export interface IdentityPort {
   readonly keyPem: string;
   readonly certPem: string;
   readonly fingerprint: string;
-  /** null: nobody is logged in, and every ticket is refused. */
+  /** Returns the logged-in user. With null, every ticket is refused. */
   userId(): string | null;
-  /** The cluster's public keys, which verify tickets. Empty before the first contact with a tracker. */
+  /** Returns the cluster's public keys, which verify tickets. Empty before the first contact with a tracker. */
   clusterKeys(): readonly KeyObject[];
-  /** Unix ms by the trackers' clock, against which tickets are checked. */
+  /** Returns Unix ms by the trackers' clock, against which tickets are checked. */
   nowMs(): number;
-  /** A group's latest known epoch. With null (offline), tickets stay valid until they expire. */
+  /** Returns a group's latest known epoch. With null (offline), tickets stay valid until they expire. */
   groupEpoch(groupId: string): number | null;
 }
 

@@ -17,7 +17,7 @@ export class RateMeter {
     this.total += bytes;
   }
 
-  /** Bytes per second over the last 3 s, or since the first byte if that is more recent. */
+  /** Returns bytes per second over the last 3 s, or since the first byte if that is more recent. */
   rate(nowMs = performance.now()): number {
     if (this.#from < 0) return 0;
     this.#advance(nowMs);

@@ -1,5 +1,5 @@
-// Dials a peer, verifies its key, presents the ticket, and returns a download link. The socket reads directly into the
-// frame reader's buffers (`onread`), which Node allows only on outgoing connections.
+// Dials a peer, verifies its key, presents the ticket, and returns a download connection. The socket reads directly
+// into the frame reader's buffers (`onread`), which Node allows only on outgoing sockets.
 import type { SecureContext, TLSSocket } from 'node:tls';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -21,12 +21,13 @@ import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
 
 /**
- * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.
+ * The timeout for TCP and TLS, and again for the welcome. A connection reversal has its own, which starts when it
+ * leaves the queue.
  */
 const DIAL_MS_MAX = 5_000;
 /** The delay before the next address is dialled: seven start within a second. RFC 8305 §5 requires at least 100 ms. */
 const NEXT_ADDRESS_MS = 150;
-/** A reachable peer has answered by then, unless it is very distant. */
+/** The delay before connection reversal starts. A reachable peer has responded by then, unless it is very distant. */
 const CALL_AFTER_MS = 700;
 /** The dependencies of dialling, shared by all files. */
 export interface Dialler {
@@ -44,7 +45,7 @@ export interface DialOptions {
   readonly isBulk?: boolean;
   readonly groupId: string;
   readonly fileName: string;
-  /** Absent: the newest. */
+  /** The file's version. The default is the newest. */
   readonly version?: number;
   readonly manifestHash: Uint8Array;
   /** The trackers know the file by this hash: it may be an earlier version, or a removed file. */
@@ -54,17 +55,16 @@ export interface DialOptions {
   readonly have?: () => Uint8Array;
   /** The link's owner takes runs of pieces. */
   readonly takesRuns?: boolean;
-  /** The link is for the group's small files in general, not for this file (group-links.ts). */
+  /** The connection is for batches of the group's small files, not for this file. */
   readonly isForGroup?: boolean;
   /** The link only requests byte ranges (daemon/transfers/reader/). */
   readonly isForRanges?: boolean;
 }
 
 /**
- * @param onLink called once, synchronously with the peer's welcome. Set the link's owner there, so that no message is
- * lost.
- * @param onFailed called once instead, with MtError FORBIDDEN if refused, PROTOCOL, or CLOSED or TIMEOUT if
- * unreachable.
+ * Starts dialling a peer. Exactly one callback is called. On success that happens synchronously with the peer's
+ * welcome: set the connection's owner there, so that no message is lost.
+ * @param onFailed gets MtError FORBIDDEN if refused, PROTOCOL, or CLOSED or TIMEOUT if unreachable.
  * @returns a function that cancels the attempt.
  */
 export function dial(
@@ -135,7 +135,7 @@ class Dial {
     const silent = [...this.#attempts].find(({ socket }) => !socket.connecting)?.address ?? this.#silent;
     if (this.#chosen || !silent) return this.fail(error);
     void explainSilence(silent, error).then((why) => {
-      if (!this.#chosen) this.fail(why); // unless an address answered meanwhile
+      if (!this.#chosen) this.fail(why); // unless an address responded meanwhile
     });
   }
 
@@ -156,8 +156,8 @@ class Dial {
   }
 
   /**
-   * Happy Eyeballs (RFC 8305 §5): the next address does not wait for the previous one to fail, and the first to
-   * authenticate wins.
+   * Dials the next address. As in Happy Eyeballs (RFC 8305 §5), it does not wait for the previous address to fail, and
+   * the first to authenticate wins.
    */
   #tryNext(): void {
     clearTimeout(this.#nextTimer);
@@ -217,7 +217,10 @@ class Dial {
     return attempt;
   }
 
-  /** A slow answer from a reachable peer's main address means high latency. Its other addresses may simply be dead. */
+  /**
+   * Opens parallel streams if connecting is slow. For a reachable peer's main address, slowness means high latency. Its
+   * other addresses may simply be dead, so they must connect first.
+   */
   #addStreamsIfFar(attempt: Attempt): void {
     const { dialler, peer } = this.#options;
     const { socket, address } = attempt;
@@ -244,7 +247,7 @@ class Dial {
     socket.on('end', onEnd);
   }
 
-  /** This address failed. The dial fails only when no address is left to try. */
+  /** Handles the failure of one address. The dial fails only when no address is left to try. */
   #lost(attempt: Attempt, error: MtError): void {
     if (attempt === this.#chosen) return this.fail(error);
     if (this.#isOver || this.#chosen || !this.#attempts.delete(attempt)) return;
@@ -271,7 +274,7 @@ class Dial {
     this.#choose(attempt);
   }
 
-  /** The peer is authenticated: sends the hello. */
+  /** Selects an authenticated attempt, cancels the others, and sends the hello. */
   #choose(attempt: Attempt): void {
     const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
     this.#chosen = attempt;
@@ -293,7 +296,7 @@ class Dial {
     streams?.announce();
   }
 
-  /** The first frame: a welcome, or a refusal. */
+  /** Handles the peer's first frame: a welcome, or a refusal. */
   #onWelcome(type: string, payload: Buffer): void {
     if (type === 'refused') return this.fail(MtError.fromWire(decodePeerFrame('refused', payload)));
     const { versions, link: number, ...welcome } = decodePeerHello(payload, welcomeSchema);

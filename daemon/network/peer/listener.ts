@@ -35,7 +35,7 @@ import type { ReversalRequester } from './nat/reversal-requester.ts';
 /** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;
 
-/** Per link: the first connection and its parallel streams. */
+/** The maximum number of sockets per connection: the first and its parallel streams. */
 const CONNECTIONS_MAX = 5;
 
 export interface Admitted {
@@ -69,7 +69,7 @@ export class PeerListener {
    */
   readonly #links = new Map<string, Promise<PeerLink | null>>();
 
-  /** @param calls pending connection reversals. On their connections, this side sends the hello. */
+  /** @param calls pending connection reversals. On their sockets, this side sends the hello. */
   constructor(
     tlsOptions: TlsOptions,
     gate: Gate,
@@ -94,6 +94,7 @@ export class PeerListener {
   }
 
   /**
+   * Binds the peer port.
    * @param host null for every address.
    * @returns null if the machine does not have this address now; call again after a network change.
    * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
@@ -156,7 +157,10 @@ export class PeerListener {
     return resolve;
   }
 
-  /** Adds a parallel stream to a link. It only carries content to the dialler. @returns whether it may. */
+  /**
+   * Adds a parallel stream to a connection. The stream only carries content to the dialler.
+   * @returns whether it was accepted.
+   */
   async #join(name: string, socket: TLSSocket): Promise<boolean> {
     const link = await this.#links.get(name);
     if (!link?.isOpen || socket.destroyed || link.connectionCount >= CONNECTIONS_MAX) return false;
@@ -189,7 +193,7 @@ export class PeerListener {
       const { ticket, isLone, attributes, enter } = await this.#gate.admit(hello, fingerprint);
       clearTimeout(timer);
       if (socket.destroyed || !this.#admission.welcome(nameOf(socket))) return;
-      // With several receivers, one connection each is enough.
+      // With several receivers, one socket each is enough.
       const mayJoin = isLone && onOpen !== null;
       const features = {
         describes: true,
@@ -259,10 +263,13 @@ export class PeerListener {
   }
 }
 
-/** Of connections through the tunnel, which have no addresses. */
+/** Random names for tunnelled sockets, which have no addresses. */
 const tunnelledNames = new WeakMap<Socket, string>();
 
-/** Includes the local port, because our outgoing connections to a peer all have the same remote port. */
+/**
+ * Returns a socket's unique name. It includes the local port, because our outgoing sockets to a peer all have the same
+ * remote port.
+ */
 function nameOf(socket: Socket): string {
   const { remoteAddress, remotePort, localPort } = socket;
   if (remoteAddress !== undefined) return `${remoteAddress} ${remotePort} ${localPort}`;

@@ -1,5 +1,5 @@
-// Parallel streams: extra TCP connections of a high-latency link, for content only. They fill the path sooner than one
-// connection in slow start, and a lost packet stalls only one of them.
+// Parallel streams: extra TCP sockets of a high-latency connection, for content only. They fill the path sooner than
+// one socket in slow start, and a lost packet stalls only one of them.
 import { randomInt } from 'node:crypto';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Address } from '../../../codec/ids.ts';
@@ -8,9 +8,9 @@ import { fingerprintOfPeer } from './auth/tls.ts';
 import { LinkReader } from './connection/link-reader.ts';
 import type { PeerLink } from './connection/peer-link.ts';
 
-/** Below this round trip, one connection is as fast. */
+/** The round trip from which parallel streams are used. Below it, one socket is as fast. */
 export const FAR_MS = 80;
-/** In addition to the first connection. Measured: four reach full speed sooner than two. */
+/** The number of streams besides the first socket. Measured: four reach full speed sooner than two. */
 const EXTRA_STREAMS = 4;
 
 interface Stream {
@@ -18,7 +18,10 @@ interface Stream {
   readonly linkReader: LinkReader;
 }
 
-/** The streams are dialled during the first connection's hello, so that they are ready when content arrives. */
+/**
+ * The extra streams of one connection. They are dialled during the first socket's hello, so that they are ready when
+ * content arrives.
+ */
 export class ParallelStreams {
   /** Identifies the link to the peer. */
   readonly number = randomInt(2 ** 48 - 1);

@@ -13,7 +13,10 @@ export interface Attempts {
   lastError: MtError | null;
 }
 
-/** @param connectionError why no tracker is connected; null while one is. */
+/**
+ * Returns the error for a call that has reached its deadline.
+ * @param connectionError why no tracker is connected, or null.
+ */
 export function verdictOf(attempts: Attempts, connectionError: MtError | null): MtError {
   if (attempts.uncertain) return outcomeUnknown(attempts.method);
   if (attempts.lastError) return noQuorum();

@@ -1,9 +1,9 @@
 // The tracker client: commands that apply exactly once across leader changes, reads, listings, and streams that
-// reconnect. It owns the request ids and classifies missing answers. connector.ts chooses the tracker.
+// reconnect. It owns the request ids and classifies missing responses. connector.ts chooses the tracker.
 //
-//   no tracker could be reached            → TRACKER_UNREACHABLE
-//   reached, but nobody could take it      → NO_QUORUM
-//   it may have been taken, no answer came → OUTCOME_UNKNOWN
+//   no tracker could be reached                 → TRACKER_UNREACHABLE
+//   reached, but none could accept the command  → NO_QUORUM
+//   possibly accepted, but no response came     → OUTCOME_UNKNOWN
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';
@@ -29,9 +29,9 @@ import { WITHOUT_SESSION } from './without-session.ts';
 
 /** How long a command waits for a quorum unless the user says otherwise. */
 export const COMMAND_MS_DEFAULT = 10_000;
-/** One tracker gets this long; then another one is asked, under the same request id. */
+/** The timeout of one attempt. Another tracker is then tried, under the same request id. */
 const ATTEMPT_MS_MAX = 3_000;
-/** A tracker's own "no quorum" at its deadline may still arrive. */
+/** The extra wait for a tracker's own NO_QUORUM, which it sends at the deadline. */
 const GRACE_MS = 250;
 const RETRY_MS = 60;
 
@@ -44,16 +44,16 @@ export type ReadMethod = Exclude<keyof TrackerApi, CommandMethod | WatchMethod |
 export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>, 'request' | 'session'>;
 
 export interface CallSettings {
-  /** From now to the answer; default COMMAND_MS_DEFAULT. */
+  /** The timeout of the whole call; default COMMAND_MS_DEFAULT. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /** Overrides the current session, because the outbox also sends for sessions that have ended. */
   readonly session?: string;
-  /** False: it waits while the redials of a large cluster are spread. */
+  /** If false, the call waits out the random redial delay of a large cluster. */
   readonly isUrgent?: boolean;
 }
 export interface CommandSettings extends CallSettings {
-  /** The outbox brings its own id, which outlives this process. */
+  /** An explicit request id, such as the outbox's, which outlives this process. */
   readonly request?: RequestId;
   /** Called before the command is first sent. From then on its outcome can be unknown. */
   readonly onSend?: () => void;
@@ -103,12 +103,12 @@ export class TrackerClient {
     this.#connector.start();
   }
 
-  /** The session that calls are made under; null: nobody is logged in. */
+  /** Sets the session that calls are made under; null if nobody is logged in. */
   setSession(token: string | null): void {
     this.#session = token;
   }
 
-  /** Slows keepalives and spreads redials. @param pace as a tracker has named it (codec/tracker/pace.ts). */
+  /** Slows keepalives and spreads redials. @param pace as reported by a tracker (codec/tracker/pace.ts). */
   setPace(pace: number): void {
     this.#connector.setPace(pace);
   }
@@ -132,7 +132,7 @@ export class TrackerClient {
   }
 
   /**
-   * Called after a network change. A connection from a vanished address would never report an error, so it is dropped.
+   * Redials after a network change. A connection from a vanished address would never report an error, so it is dropped.
    */
   onNetwork(hasHost: (host: string) => boolean): void {
     const connection = this.#connector.current;
@@ -141,12 +141,12 @@ export class TrackerClient {
     this.#connector.redial();
   }
 
-  /** Called when the routes have changed. An open connection stays. */
+  /** Restarts dialling after the routes have changed. An open connection stays. */
   redial(): void {
     this.#connector.redial();
   }
 
-  /** Also tries the addresses of an invitation. @param url its web address, if it came with one. */
+  /** Adds an invitation's addresses to the candidates. @param url its web address, if it came with one. */
   onInvitation(trackers: readonly Address[], url: string | null): void {
     this.hints = trackers;
     if (this.#connector.current) return;
@@ -154,7 +154,7 @@ export class TrackerClient {
     this.#connector.redial();
   }
 
-  /** As TrackerPort has it. */
+  /** Opens a stream to the port of the tracker with this number, before TLS. */
   async connectTo(tracker: number, signal: AbortSignal): Promise<Duplex> {
     const { current } = this.#connector;
     if (current?.hello.number === tracker) return connectBeside(current, signal);
@@ -174,7 +174,7 @@ export class TrackerClient {
   }
 
   /**
-   * One logged command, applied at most once however often it is sent.
+   * Sends one logged command, which is applied at most once however often it is retried.
    * @throws MtError as the trackers decided; TRACKER_UNREACHABLE, NO_QUORUM or OUTCOME_UNKNOWN at the deadline;
    * UNTRUSTED_CLUSTER at once; NOT_LOGGED_IN without a session.
    */
@@ -207,7 +207,7 @@ export class TrackerClient {
     }
   }
 
-  /** One read, answered by a tracker that is up to date. @throws MtError as `command`, but never OUTCOME_UNKNOWN. */
+  /** Performs one read at a tracker that is up to date. @throws MtError as `command`, but never OUTCOME_UNKNOWN. */
   async read<M extends ReadMethod>(
     method: M,
     params: Omit<Params<TrackerApi, M>, 'session'>,
@@ -218,7 +218,11 @@ export class TrackerClient {
     return this.#read(method, full, this.#begin(method, settings));
   }
 
-  /** One read over `TrackerConnector.extraConnection`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
+  /**
+   * Performs one read over `TrackerConnector.extraConnection`.
+   * @returns null if that tracker is unavailable.
+   * @throws MtError the tracker's refusal.
+   */
   async readFromNewPort<M extends ReadMethod>(
     method: M,
     params: ReadParams<M>,
@@ -234,7 +238,7 @@ export class TrackerClient {
     }
   }
 
-  /** One page of a listing, for a caller that passes the cursor on. */
+  /** Reads one page of a listing, for a caller that passes the cursor on. */
   readPage<M extends ListMethod>(
     method: M,
     params: Omit<Params<TrackerApi, M>, 'session'>,
@@ -244,7 +248,7 @@ export class TrackerClient {
     return this.#read(method, full, this.#begin(method, settings));
   }
 
-  /** A whole listing. @param from the key behind which it begins; null: at its start. */
+  /** Reads a whole listing. @param from the key after which it begins; null for its start. */
   async listAll<M extends ListMethod>(
     method: M,
     params: ReadParams<M>,
@@ -256,7 +260,10 @@ export class TrackerClient {
     return rows as RowsOf<Result<TrackerApi, M>>;
   }
 
-  /** A listing page by page, for callers that need little of each row. Read the pages with `rowsIn` or `columnsIn`. */
+  /**
+   * Yields a listing page by page, for callers that need little of each row. Read the pages with `rowsIn` or
+   * `columnsIn`.
+   */
   async *pages<M extends ListMethod>(
     method: M,
     params: ReadParams<M>,
@@ -318,7 +325,7 @@ export class TrackerClient {
     return settings.get('members') ?? addresses.map((address, index) => ({ number: index + 1, address }));
   }
 
-  /** A new exactly-once client, for a caller that keeps its own numbers. */
+  /** Registers a new exactly-once client, for a caller that keeps its own sequence numbers. */
   async registerClient(settings: CallSettings): Promise<string> {
     return (await this.#read('register_client', {}, this.#begin('register_client', settings))).client_id;
   }
@@ -366,7 +373,7 @@ export class TrackerClient {
     }
   }
 
-  /** An idempotent call, which is retried freely and never ends in OUTCOME_UNKNOWN. */
+  /** Performs an idempotent call, which is retried freely and never ends in OUTCOME_UNKNOWN. */
   #read<M extends ReadMethod | ListMethod | 'register_client'>(
     method: M,
     full: Params<TrackerApi, M>,
@@ -386,7 +393,7 @@ export class TrackerClient {
     });
   }
 
-  /** Tries one tracker after the other until one gives a final answer or the deadline passes. */
+  /** Tries one tracker after the other until one gives a final response or the deadline passes. */
   async #repeat<T>(
     attempts: Attempts,
     send: (connection: TrackerConnection, timeoutMs: number) => Promise<T>,
@@ -406,7 +413,7 @@ export class TrackerClient {
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);
       }
       if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.connectionError);
-      // A connection that broke is replaced at once; a cluster that cannot answer is not hammered.
+      // A broken connection is replaced at once. Other failures wait, so that an unavailable cluster is not hammered.
       if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
     }
   }

@@ -1,5 +1,6 @@
 // Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
-// connection breaks, and backs off while none answers. In a large cluster it waits for a random time first, unless a call needs the connection.
+// connection breaks, and backs off while no tracker responds. In a large cluster it waits for a random time first,
+// unless a call needs the connection.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -10,8 +11,8 @@ import { whileAlive } from './liveness.ts';
 import type { Route } from './routes.ts';
 
 /**
- * After this long without an answer, the next candidate is dialled in parallel, so that a frozen machine cannot delay a
- * failover.
+ * After this long without a response, the next candidate is dialled in parallel, so that a frozen machine cannot delay
+ * a failover.
  */
 const HEDGE_MS = 250;
 const BACKOFF_MS_MIN = 40;
@@ -20,22 +21,30 @@ const SHORT_MS = 1_000;
 /** The maximum backoff while a command waits, and while none does. */
 const BACKOFF_WANTED_MS_MAX = 400;
 const BACKOFF_IDLE_MS_MAX = 5_000;
-/** Redials are spread over this time for each step of the pace above 1, which leaves each of two trackers 13 ms for a daemon. It needs 5. */
+/**
+ * Redials are spread over this time for each step of the pace above 1. That leaves each of two trackers 13 ms per
+ * daemon, and a tracker needs 5 ms.
+ */
 const SPREAD_MS_PER_STEP = 2_500;
-/** In a large cluster a tracker gets this many times as long to answer, since leaving a busy one adds to the load of all. */
+/**
+ * The largest timeout factor. A large cluster's trackers get longer to respond, since leaving a busy tracker adds to
+ * the load of all.
+ */
 const PATIENCE_MAX = 2;
 /**
- * In a large cluster, the factor for a dial that waits in a tracker's queue. A daemon that gave up would join the end of that queue again,
- * so a slow tracker would answer nobody in time.
+ * In a large cluster, the timeout factor for a dial that waits in a tracker's accept queue. A daemon that gave up would
+ * join the end of that queue again, so a slow tracker would serve nobody in time.
  */
 const QUEUE_PATIENCE = 12;
-/** Between attempts to leave the tunnel. The first is early, since the tracker may only have been starting. */
+/**
+ * The backoff between attempts to leave the tunnel. The first is early, since the tracker may only have been starting.
+ */
 const DIRECT_BACKOFF = { minMs: 2_000, maxMs: 120_000 };
 
 export interface ConnectorOptions extends Pick<DialOptions, 'identity' | 'trust' | 'every'> {
   /** The addresses to try now, the cluster's members and those of the tracker info file. */
   readonly candidates: () => readonly Address[];
-  /** Tried when none of those answers. */
+  /** The tunnels to try when no candidate responds. */
   readonly tunnels: () => readonly Route[];
   readonly onConnection: (connection: TrackerConnection | null) => void;
 }
@@ -87,7 +96,7 @@ export class TrackerConnector {
     return Math.min(this.#pace, PATIENCE_MAX);
   }
 
-  /** @param pace the cluster's (codec/tracker/pace.ts). It also holds for later connections. */
+  /** Sets the cluster's pace (codec/tracker/pace.ts), for this and later connections. */
   setPace(pace: number): void {
     this.#pace = pace;
     this.#connection?.rpc.slowKeepAlive(pace);
@@ -97,7 +106,7 @@ export class TrackerConnector {
     this.#running ??= this.#run();
   }
 
-  /** Called when the routes or the network have changed: a round that waits for the old ones begins again. */
+  /** Restarts the current round of dialling, after the routes or the network have changed. */
   redial(): void {
     this.#abandon?.abort();
     this.#wake?.abort();
@@ -116,7 +125,7 @@ export class TrackerConnector {
   }
 
   /**
-   * The connection, as soon as there is one.
+   * Resolves with the connection as soon as there is one.
    * @param isUrgent false for a stream or a heartbeat, which can wait while redials are spread.
    * @throws MtError UNTRUSTED_CLUSTER or PROTOCOL_VERSION at once, CANCELLED when `signal` aborts first.
    */
@@ -148,8 +157,9 @@ export class TrackerConnector {
   }
 
   /**
-   * A second connection to the current tracker, which therefore sees this daemon at a new port. It stays open until `signal` aborts, so that
-   * a NAT keeps its mapping. @returns null when there is no direct connection, or the tracker does not answer.
+   * Opens a second connection to the current tracker, which therefore sees this daemon at a new port. It stays open
+   * until `signal` aborts, so that a NAT keeps its mapping.
+   * @returns null if there is no direct connection, or the tracker does not respond.
    */
   async extraConnection(signal: AbortSignal): Promise<TrackerConnection | null> {
     const { identity, trust } = this.#options;
@@ -167,13 +177,13 @@ export class TrackerConnector {
     this.#connection = null;
     this.#letGo(why);
     this.#left.add(connection);
-    // A tracker that still answers will report the outcome of the other pending commands. Closing the connection now would
-    // lose those.
+    // A tracker that still responds will report the outcome of the other pending commands. Closing the connection now
+    // would lose those.
     if (isMtError(why, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) this.#closeUnused(connection);
     else this.#closeLeft(connection);
   }
 
-  /** Waits for an answer on this connection, and drops the connection if the tracker goes silent. */
+  /** Waits for a response on this connection, and drops the connection if the tracker goes silent. */
   async answered<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
     this.#awaited.set(connection, (this.#awaited.get(connection) ?? 0) + 1);
     try {
@@ -235,7 +245,10 @@ export class TrackerConnector {
     });
   }
 
-  /** Replaces a tunnelled connection as soon as a tracker's own port answers. @returns null if `signal` aborts first. */
+  /**
+   * Replaces a tunnelled connection as soon as a tracker's own port is reachable.
+   * @returns null if `signal` aborts first.
+   */
   async #leaveTunnel(tunnelled: TrackerConnection, signal: AbortSignal): Promise<TrackerConnection | null> {
     for (let attempt = 0; ; attempt++) {
       await sleep(backoffMs(DIRECT_BACKOFF, attempt), null, { signal, ref: false }).catch(() => {});
@@ -272,8 +285,9 @@ export class TrackerConnector {
   }
 
   /**
-   * @param isUseless the connection ended right away, as with a tracker that has no quorum. Waiting callers would otherwise
-   * redial at once.
+   * Backs off before the next round.
+   * @param isUseless the connection ended right away, as with a tracker that has no quorum. Waiting callers would
+   * otherwise redial at once.
    */
   async #pause(failedRounds: number, isUseless: boolean): Promise<void> {
     const max = isUseless || this.#waiters.size > 0 ? BACKOFF_WANTED_MS_MAX : BACKOFF_IDLE_MS_MAX;
@@ -290,7 +304,7 @@ export class TrackerConnector {
     return [...this.#waiters].some(({ isUrgent }) => isUrgent);
   }
 
-  /** All daemons of a tracker lose it at the same moment. */
+  /** Waits a random time in a large cluster, since all daemons of a tracker lose it at the same moment. */
   async #spread(): Promise<void> {
     if (this.#pace === 1 || this.#isUrgent) return;
     this.#hurry = new AbortController();

@@ -13,11 +13,11 @@ const TUNNEL_AFTER_MS = 500;
 interface Round extends DialOptions {
   readonly addresses: readonly Address[];
   readonly tunnels: readonly Route[];
-  /** After this long without an answer, the next address is dialled in parallel. */
+  /** After this long without a response, the next address is dialled in parallel. */
   readonly hedgeMs: number;
 }
 
-/** @returns the connection, or each route's error, in the order of the routes. */
+/** Dials the routes with hedging. @returns the first connection, or each route's error, in the order of the routes. */
 export async function dialFirst({
   addresses,
   tunnels,
@@ -56,7 +56,7 @@ export function isFinal(error: MtError): boolean {
   return isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION');
 }
 
-/** The error of a failed round that tells a person most. */
+/** Returns the most informative error of a failed round. */
 export function explainRound(errors: readonly MtError[], addresses: readonly Address[]): MtError {
   const telling =
     errors.find(isFinal) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));

@@ -22,14 +22,14 @@ import type { Route } from './routes.ts';
 import type { ClusterTrust } from './trust.ts';
 
 /**
- * For a connection without calls. A pending call notices a silent tracker sooner (liveness.ts), and a heartbeat is such a call, so a daemon
- * that is logged in needs no probes.
+ * The keepalive of a connection without calls. A pending call notices a silent tracker sooner (liveness.ts), and a
+ * heartbeat is such a call, so a daemon that is logged in needs no probes.
  */
 const KEEP_ALIVE = { probeMs: HEARTBEAT_MS, lostMs: 2 * HEARTBEAT_MS };
-/** TLS and hello; a later candidate is dialled long before. */
+/** The timeout for TLS and hello. The next candidate is dialled long before. */
 const DIAL_MS_MAX = 5_000;
 
-/** Making one costs a quarter of a dial. */
+/** Cached TLS contexts. Creating one costs a quarter of a dial. */
 const contexts = new WeakMap<TlsIdentity, SecureContext>();
 
 export type TrackerRpc = RpcConnection<typeof trackerApi, Record<never, never>, typeof trackerHelloSchema>;
@@ -50,15 +50,15 @@ export interface DialOptions {
   readonly signal: AbortSignal;
   /** Multiplies the time for TLS and hello. */
   readonly patience?: number;
-  /** Replaces `patience` once the tracker's computer has accepted the connection, which then waits in its queue. */
+  /** The timeout factor once the tracker's computer has accepted the connection, which then waits in its queue. */
   readonly queuePatience?: number;
   /** The keepalive's timer. */
   readonly every?: Every | undefined;
 }
 
 /**
- * Connects, checks the cluster key, exchanges hellos.
- * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or what else the tracker answered.
+ * Connects, checks the cluster key, and exchanges hellos.
+ * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or the tracker's own error.
  */
 export async function dialTracker(address: Route, options: DialOptions): Promise<TrackerConnection> {
   const { identity, trust, patience = 1, queuePatience = patience, every } = options;
@@ -110,7 +110,11 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
   }
 }
 
-/** Dials all at once. @returns the first connection, closed. @throws AggregateError if no tracker of this cluster answers. */
+/**
+ * Dials all routes at once.
+ * @returns the first connection, closed.
+ * @throws AggregateError if no tracker of this cluster responds.
+ */
 export function probeTracker(addresses: readonly Route[], options: DialOptions): Promise<TrackerConnection> {
   return Promise.any(
     addresses.map(async (address) => {
@@ -121,7 +125,7 @@ export function probeTracker(addresses: readonly Route[], options: DialOptions):
   );
 }
 
-/** A new stream to the tracker of this connection, by the same route, before TLS. */
+/** Opens a new stream to the tracker of this connection, by the same route, before TLS. */
 export async function connectBeside({ remote }: TrackerConnection, signal: AbortSignal): Promise<Duplex> {
   return remote.tunnel ? (await openTunnel(remote.tunnel, signal)).stream : connectTcp(remote, signal);
 }
@@ -175,13 +179,16 @@ function unreachable(address: Address, cause: Error): MtError {
   return new MtError('TRACKER_UNREACHABLE', withCause(message, 'local_network'), advice);
 }
 
-/** Explains that a tracker of an earlier release does not support the call. */
+/** Converts an older tracker's PROTOCOL error into a message that it does not support the call. */
 export function explained(error: unknown, { rpc }: TrackerConnection, method: string): unknown {
   if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
   return unknownThere(method);
 }
 
-/** An older tracker would ignore these fields, and so create an ordinary group or invite to one group only. @throws MtError PROTOCOL_VERSION */
+/**
+ * Refuses fields that an older tracker would ignore, and so create an ordinary group or invite to one group only.
+ * @throws MtError PROTOCOL_VERSION
+ */
 export function requireKnownFields({ rpc }: TrackerConnection, params: object): void {
   if ('team' in params && params.team === true && rpc.version < PROTOCOL_SINCE.teams) throw unknownThere('team groups');
   if ('store' in params && rpc.version < PROTOCOL_SINCE.store) throw unknownThere("the server's store");

@@ -1,7 +1,7 @@
 // The errors for failed tracker calls.
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 
-/** @param method that was sent. */
+/** Returns the error for a command that was sent and got no response. */
 export function outcomeUnknown(method: string): MtError {
   return new MtError(
     'OUTCOME_UNKNOWN',
@@ -35,7 +35,9 @@ export function noTracker(): MtError {
   );
 }
 
-/** Says nothing about the command itself: another tracker, or the same one later, may answer. */
+/**
+ * Reports whether an error is unrelated to the command itself, so that another tracker or a later attempt may succeed.
+ */
 export function isRetryable(error: unknown): error is MtError {
   return isMtError(error, 'CLOSED', 'TIMEOUT', 'NO_QUORUM', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'TRACKER_UNREACHABLE');
 }

@@ -3,7 +3,7 @@
 import { MtError } from '../../../codec/errors.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
-/** Sorts after every id, so that the answer lists no members. */
+/** A cursor that sorts after every id, so that the response lists no members. */
 const BEHIND_ALL = '~';
 
 /**
@@ -21,14 +21,14 @@ export async function groupMadeAt(
   return null;
 }
 
-/** @param madeAt null if unknown, which counts as the same group. */
+/** Reports whether two creation times belong to different groups. An unknown time (null) counts as the same group. */
 export function isAnother(madeAt: number | null, nowMadeAt: number | null): boolean {
   return madeAt !== null && nowMadeAt !== null && madeAt !== nowMadeAt;
 }
 
 /**
- * Checked before a delayed announcement, since the file was shared with the group of that time.
- * @throws MtError as the trackers cannot be asked.
+ * Reports whether the group was recreated since a file was shared with it. Checked before a delayed announcement.
+ * @throws MtError if the query fails.
  */
 export async function isForAnother(
   client: Pick<TrackerClient, 'pages'>,
@@ -41,7 +41,7 @@ export async function isForAnother(
   return madeAt !== null && isAnother(madeAt, await groupMadeAt(client, groupId, wait));
 }
 
-/** @param how tells the user how to continue with the new group. */
+/** Returns the error for a recreated group. @param how advice on how to continue with the new group. */
 export function anotherGroup(groupId: string, how: string): MtError {
   return new MtError('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`, how);
 }

@@ -1,4 +1,4 @@
-// The web addresses at which this daemon looks for the tunnel: the one that the trackers told, the last one that worked, and an
+// The URLs at which this daemon tries the tunnel: the URL that the trackers advertise, the last that worked, and an
 // invitation's. The first two are stored, for a daemon that starts in a network which allows nothing else.
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
@@ -24,13 +24,16 @@ export class KnownTunnels {
     return this.#stored.told;
   }
 
-  /** The likeliest first. */
+  /** Returns the tunnel routes, the likeliest first. */
   routes(): Route[] {
     const urls = new Set([this.#stored.told, this.#stored.used, ...this.#invited]);
     return [...urls].flatMap((url) => (url === null ? [] : routesThrough(url, this.proxy.variables)));
   }
 
-  /** @param url the invitation's web address; null for a bare code, whose last tracker has the server's public host. */
+  /**
+   * Adds an invitation's tunnel URL, or guesses it.
+   * @param url null for a bare code, whose last tracker has the server's public host.
+   */
   onInvitation(trackers: readonly Address[], url: string | null): void {
     const guesses = trackers
       .filter(({ host }) => !isLoopback(host))
@@ -39,7 +42,7 @@ export class KnownTunnels {
     this.#invited = url === null ? guesses : [url];
   }
 
-  /** @param url null if the server offers none. */
+  /** Records the tunnel URL that the trackers advertise. @param url null if the server offers none. */
   onTold(url: string | null): void {
     this.#store({ told: url, used: url && this.#stored.used });
   }
@@ -49,7 +52,7 @@ export class KnownTunnels {
     if (tunnel) this.#store({ ...this.#stored, used: tunnel.url });
   }
 
-  /** A full disk must not end a connection. */
+  /** Persists the URLs. Errors are ignored, since a full disk must not close a connection. */
   #store(tunnels: Setting<'tunnels'>): void {
     if (tunnels.told === this.#stored.told && tunnels.used === this.#stored.used) return;
     this.#stored = tunnels;

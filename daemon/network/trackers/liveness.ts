@@ -3,12 +3,15 @@
 import { MtError } from '../../../codec/errors.ts';
 import type { TrackerConnection } from './dial-tracker.ts';
 
-/** Most answers arrive within this time, even across continents. */
+/** The delay before a ping. Most responses arrive within this time, even across continents. */
 const ASK_AFTER_MS = 500;
-/** A tracker that works on a command, or waits for a quorum, answers a ping at once. */
+/** The timeout of a ping. A tracker that works on a command, or waits for a quorum, responds to it at once. */
 const ANSWER_MS_MAX = 800;
 
-/** @param patience multiplies the times. @param onSilent called if the tracker stops responding while its answer is pending. */
+/**
+ * Awaits a response, and pings the tracker if it is late. The factor multiplies both timeouts.
+ * @param onSilent called if the tracker does not respond to the ping either.
+ */
 export async function whileAlive<T>(
   { rpc }: TrackerConnection,
   answer: Promise<T>,

@@ -14,17 +14,22 @@ import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/webs
 import { addressOf, type Tunnel } from './routes.ts';
 
 const PROXY_ADVICE = withCommand('Correct it with ', 'mt proxy HOST:PORT', ', or remove it with mt proxy off.');
-/** Web application firewalls and some proxies refuse a request without one. */
+/** Web application firewalls and some proxies refuse a request without a User-Agent. */
 const USER_AGENT = { 'User-Agent': 'mini-torrent' };
 
-/** The proxy or the web server is the cause, which tells a person more than a timeout does. */
+/** A failure caused by the proxy or the web server, which is more informative than a timeout. */
 export class TunnelRefused extends MtError {
   constructor(message: string | Reason, advice: string | Advice) {
     super('TRACKER_UNREACHABLE', message, advice);
   }
 }
 
-/** @param signal has no effect once it is open. @returns the stream, and the TCP connection under it. @throws TunnelRefused, or the system's error. */
+/**
+ * Opens the tunnel, through the proxy if there is one.
+ * @param signal has no effect once the tunnel is open.
+ * @returns the stream, and the TCP connection under it.
+ * @throws TunnelRefused, or the system's error.
+ */
 export async function openTunnel(
   { url, proxy }: Tunnel,
   signal: AbortSignal,
@@ -50,7 +55,7 @@ export async function openTunnel(
   }
 }
 
-/** RFC 9110 §9.3.6. An https proxy gets a password, so its certificate is checked. */
+/** Sends CONNECT to the proxy (RFC 9110 §9.3.6). An https proxy gets a password, so its certificate is checked. */
 async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Socket> {
   const { request } = await import('node:http');
   const path = formatAddress(to);
@@ -93,7 +98,7 @@ async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promi
 function refusal({ origin }: URL, status: number): TunnelRefused {
   const message = `${origin} answers, but not with a tunnel to the tracker (HTTP ${status})`;
   if (status === 429) return new TunnelRefused(message, 'The server is busy. The daemon keeps trying.');
-  // A captive portal redirects, or answers 511 (RFC 6585 §6).
+  // A captive portal redirects, or responds with 511 (RFC 6585 §6).
   if (status === 511 || (status >= 300 && status < 400))
     return new TunnelRefused(
       message,
@@ -110,7 +115,7 @@ function refusal({ origin }: URL, status: number): TunnelRefused {
   );
 }
 
-/** Adds TLS if the URL asks for it. */
+/** Adds TLS for an https URL. */
 function secured(socket: Socket, url: URL, options: { rejectUnauthorized: boolean }): Socket {
   if (url.protocol !== 'https:') return socket;
   const { host } = addressOf(url);

@@ -1,6 +1,6 @@
 // A transactional outbox for commands that must survive a crash. Each waits in SQLite, with its own request id, until
 // the trackers accept it. Delivery is oldest first, so share, stop and share again arrive in order; new shares and
-// finished downloads of different files are sent concurrently. A command's owner receives the answer inside the
+// finished downloads of different files are sent concurrently. A command's owner receives the response inside the
 // transaction that deletes it.
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,15 +17,18 @@ import { anotherGroup, isForAnother } from './group-identity.ts';
 
 const ATTEMPT_MS_MAX = 2_500;
 const RETRY_MS_MAX = 2_000;
-/** Shares announced concurrently, since small files arrive faster than a distant tracker answers. */
+/** The number of shares announced concurrently, since small files arrive faster than a distant tracker responds. */
 const TOGETHER_MAX = 32;
-/** More would not fit through a slow uplink within one attempt. */
+/** The manifest bytes sent concurrently. More would not fit through a slow uplink within one attempt. */
 const TOGETHER_BYTES_MAX = 64 * 1024;
-/** One whose session had ended already is refused by every cluster, and stays until newer ones replace it. */
+/**
+ * The number of refused logouts that are remembered. A logout of an expired session is refused by every cluster, and
+ * stays until newer ones replace it.
+ */
 const REFUSED_LOGOUTS_MAX = 8;
 const TOGETHER: ReadonlySet<OutboxRow['method']> = new Set(['share_file', 'record_share']);
 
-/** What the trackers answered. */
+/** The trackers' response to a command. */
 export type Delivery = { readonly result: unknown } | { readonly error: MtError };
 
 export interface OutboxPayload {
@@ -35,12 +38,13 @@ export interface OutboxPayload {
   readonly groupMadeAt: number | null | undefined;
 }
 
-/** Declared here, implemented by the share registry. */
+/** The outbox's callbacks, implemented by the share registry. */
 export interface OutboxOwner {
   /** The manifest or hash that this command carries; null if the share is gone and the command is obsolete. */
   payload(row: OutboxRow): OutboxPayload | null;
   /**
-   * Called inside the transaction that deletes the row. @param isAwaited its caller is still waiting for the answer.
+   * Receives a command's outcome, inside the transaction that deletes its row.
+   * @param isAwaited the command's caller is still waiting.
    */
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void;
   /** Whether the share that this command ended exists again, so that the command is obsolete. */
@@ -88,7 +92,7 @@ export class Outbox {
     this.#parts = parts;
   }
 
-  /** Commands that wait. */
+  /** The number of pending commands. */
   get size(): number {
     return this.#parts.store.count();
   }
@@ -103,15 +107,19 @@ export class Outbox {
     this.#clientId({ timeoutMs: COMMAND_MS_DEFAULT, signal: this.#closing.signal }).catch(() => {});
   }
 
-  /** Remembers a command; call it inside the transaction that makes it necessary, and `kick` or `wait` after that. */
+  /**
+   * Enqueues a command. Call it inside the transaction that makes the command necessary, and `kick` or `wait` after
+   * that.
+   */
   add(row: NewOutboxRow): OutboxRow {
     return this.#parts.store.add(row, Date.now());
   }
 
   /**
-   * Waits for the trackers' answer to a row.
-   * @throws MtError what they answered; at the deadline TRACKER_UNREACHABLE or NO_QUORUM when nobody took it yet,
-   * OUTCOME_UNKNOWN when someone may have. Unless it was withdrawn the row stays and is delivered later.
+   * Waits for the trackers' response to a row. Unless it is withdrawn, a row that times out stays and is delivered
+   * later.
+   * @throws MtError the trackers' refusal; at the deadline TRACKER_UNREACHABLE or NO_QUORUM if no tracker has accepted
+   * it, OUTCOME_UNKNOWN if one may have.
    */
   async wait(row: OutboxRow, { timeoutMs = COMMAND_MS_DEFAULT, withdrawable }: WaitOptions): Promise<unknown> {
     const delivery = await new Promise<Delivery>((resolve) => {
@@ -131,7 +139,7 @@ export class Outbox {
     return delivery.result;
   }
 
-  /** Ends the delivery; what waits is delivered by the next process. */
+  /** Stops delivering. The next process delivers the pending commands. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#running;
@@ -219,7 +227,7 @@ export class Outbox {
     return rows;
   }
 
-  /** In their order; null: no final answer yet. */
+  /** Sends the rows concurrently. @returns their outcomes in order; null if there is no final response yet. */
   async #attempt(rows: readonly OutboxRow[]): Promise<(Delivery | null)[]> {
     // Flush before the sequence numbers are sent. After a power loss no other command may reuse one, and no earlier row
     // may reappear, since the trackers discard acknowledged replies. Writes since the last flush were not durable.
@@ -229,7 +237,7 @@ export class Outbox {
     return await Promise.all(rows.map((row) => this.#deliver(row, rows[0]!.seq)));
   }
 
-  /** @param acked everything before it was answered. */
+  /** Makes one attempt to deliver a row. @param acked every earlier sequence number has had its response. */
   async #deliver(row: OutboxRow, acked: number): Promise<Delivery | null> {
     const leftMs = (this.#waiters.get(row.seq)?.deadlineMs ?? Number.POSITIVE_INFINITY) - performance.now();
     const settings = { timeoutMs: Math.max(1, Math.min(ATTEMPT_MS_MAX, leftMs)), signal: this.#closing.signal };
@@ -299,7 +307,10 @@ export class Outbox {
     return made;
   }
 
-  /** @returns false if the local disk is too full to record the answer. A redelivery gets the same answer. */
+  /**
+   * Records a command's outcome and deletes its row.
+   * @returns false if the local disk is too full for that. A redelivery gets the same response.
+   */
   #finish(seq: number, delivery: Delivery): boolean {
     const { db, store } = this.#parts;
     const row = store.get(seq);

@@ -6,14 +6,14 @@ import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
-/** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */
+/** The interval between probes. A probe that could not run is repeated after RETRY_MS. */
 const AGAIN_MS = 10 * 60_000;
 const RETRY_MS = 30_000;
 const ASK_MS_MAX = 6_000;
 
 export class PortCheck {
   readonly #client: TrackerClient;
-  /** Where others would dial it. */
+  /** Returns the address that peers would dial. */
   readonly #address: () => Address;
   readonly #onChange: () => void;
   #open: boolean | null = null;
@@ -25,12 +25,12 @@ export class PortCheck {
     this.#onChange = onChange;
   }
 
-  /** null: not known. */
+  /** Whether the port is reachable; null if unknown. */
   get isOpen(): boolean | null {
     return this.#open;
   }
 
-  /** @throws MtError when the trackers cannot be asked. */
+  /** Has a tracker dial the port now. @throws MtError if the trackers cannot be queried. */
   async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
     const canTell =
@@ -53,7 +53,7 @@ export class PortCheck {
       });
   }
 
-  /** The computer has lost the address that the daemon listens on: no tracker needs to try it. */
+  /** Marks the port as closed without a probe, because the computer has lost the listen address. */
   onAddressLost(): void {
     if (this.#open === false) return;
     this.#open = false;

@@ -57,10 +57,13 @@ export class Revocations {
     }
   }
 
-  /** @param isGap the epoch may have risen while events were missed, so it is unknown who left. */
+  /**
+   * Records a group's epoch, and starts the grace period of older tickets.
+   * @param isGap the epoch may have risen while events were missed, so it is unknown who left.
+   */
   noteEpoch(groupId: string, epoch: number, nowMs: number, isGap: boolean): void {
     const known = this.#epochs.get(groupId);
-    // After a gap the trackers tell their present epoch, which is lower if they went back to a backup.
+    // After a gap the trackers report their current epoch, which is lower if they were restored from a backup.
     if (known && (isGap ? known.epoch === epoch : known.epoch >= epoch)) return;
     let sinceMs = nowMs;
     // The first epoch seen after a start is not a change, so older tickets get no grace period.

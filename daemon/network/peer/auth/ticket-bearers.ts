@@ -1,5 +1,5 @@
 // Rechecks ticket bearers after revocation events were missed. A seeder verifies tickets offline and learns of logouts
-// and removals from an event stream. After a gap in that stream, it asks the trackers about every connected peer and
+// and removals from an event stream. After a gap in that stream, it queries the trackers about every connected peer and
 // every older ticket. Without trackers, a ticket is valid until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
@@ -8,7 +8,7 @@ import { MtError } from '../../../../codec/errors.ts';
 import type { TrackerPort } from '../../flow/ports.ts';
 import type { Bearer, Revocation, Revocations } from './revocations.ts';
 
-/** How long a connecting peer waits for the trackers' answer. */
+/** How long a connecting peer waits for the trackers' response. */
 const ASK_MS_MAX = 2_000;
 const RETRY_MS = 300;
 /** Bearers per query and in the cache. A daemon has fewer peers. */
@@ -22,7 +22,7 @@ export class TicketBearers {
   readonly #cut: (revocation: Revocation) => void;
   /** Unix ms of the last restart of the event stream. Earlier events may have been missed. */
   #gapEndedAtMs = 0;
-  /** The trackers' answers about tickets from before that time. */
+  /** Cached results for the bearers of tickets from before that time. */
   readonly #known = new LRUCache<string, Promise<BearerStanding | null>>({ max: BEARERS_MAX });
   #asking = new AbortController();
 
@@ -33,7 +33,8 @@ export class TicketBearers {
   }
 
   /**
-   * Called when the event stream restarts. Checks all connected peers, until the trackers answer or it restarts again.
+   * Rechecks all connected peers after the event stream restarts. Retries until the trackers respond or the stream
+   * restarts again.
    */
   onGap(connected: readonly Bearer[], nowMs: number): void {
     this.#asking.abort();
@@ -49,7 +50,7 @@ export class TicketBearers {
   /**
    * Checks a ticket's bearer for missed revocations. A user who logged in again with the same key is admitted whatever
    * the ticket's age. If the ticket is newer than the gap, the peer is admitted at once and checked in the background.
-   * @throws MtError FORBIDDEN when the trackers say so.
+   * @throws MtError FORBIDDEN if the bearer has logged out or left.
    */
   async confirm(ticket: Grant): Promise<void> {
     const bearer = { userId: ticket.user_id, fingerprint: ticket.fingerprint, groupId: ticket.group_id };
@@ -82,7 +83,10 @@ export class TicketBearers {
     }
   }
 
-  /** @returns the first bearer's standing, or null if the trackers did not answer; nothing changes then. */
+  /**
+   * Queries the trackers, and applies the results to the revocations.
+   * @returns the first bearer's status, or null if they did not respond.
+   */
   async #ask(bearers: readonly Bearer[], signal = this.#asking.signal): Promise<BearerStanding | null> {
     const standings = await this.#trackers.checkBearers(bearers, { timeoutMs: ASK_MS_MAX, signal }).catch(() => null);
     if (!standings) return null;

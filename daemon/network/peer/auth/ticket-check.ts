@@ -10,7 +10,7 @@ import type { IdentityPort } from '../../flow/ports.ts';
 import type { PeerLink } from '../connection/peer-link.ts';
 import { type Revocation, Revocations } from './revocations.ts';
 
-/** Without a hash: any version; without a name: any file. */
+/** What a ticket must name. Without a hash any version matches, and without a name any file. */
 interface Expected extends Partial<FileRef> {
   readonly groupId: string;
   readonly fingerprint: string;
@@ -25,7 +25,10 @@ export class TicketCheck {
     this.#identity = identity;
   }
 
-  /** @throws MtError FORBIDDEN, saying which check failed. */
+  /**
+   * Verifies a ticket's signature, expiry and subject, and returns it decoded.
+   * @throws MtError FORBIDDEN, naming the check that failed.
+   */
   read(bytes: Uint8Array, expected: Expected): Ticket {
     const ticket = this.#open(openTicket, bytes);
     const isMeant =
@@ -35,21 +38,21 @@ export class TicketCheck {
     return ticket;
   }
 
-  /** As `read`. @param expected `hashes`: all manifest hashes of the batch, concatenated. */
+  /** Verifies a batch ticket likewise. @param expected `hashes`: all manifest hashes of the batch, concatenated. */
   readBatch(bytes: Uint8Array, expected: { groupId: string; fingerprint: string; hashes: Uint8Array }): Grant {
     const ticket = this.#open(openBatchTicket, bytes);
     requireMatch(ticket, expected, sameBytes(ticket.contents, contentsDigest(expected.hashes)));
     return ticket;
   }
 
-  /** Lets an open link live on under this ticket. @throws MtError FORBIDDEN */
+  /** Extends an open connection's authorisation to this ticket's expiry. @throws MtError FORBIDDEN */
   extend(link: PeerLink, ticket: Grant): void {
     this.requireValid(ticket);
     if (ticket.user_id !== link.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
     link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
   }
 
-  /** @throws MtError FORBIDDEN */
+  /** Refuses a ticket that is revoked or of an outdated epoch. @throws MtError FORBIDDEN */
   requireValid(ticket: Grant): void {
     if (this.isVoid(ticket)) throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
   }
@@ -97,7 +100,7 @@ export class TicketCheck {
     return this.revocations.isOutdated(groupId, epoch, this.#identity.nowMs());
   }
 
-  /** The session may know a newer epoch than the last one reported here. */
+  /** Takes the group's epoch from the session, which may know a newer epoch than the last one reported here. */
   #noteSessionEpoch(groupId: string): void {
     const known = this.#identity.groupEpoch(groupId);
     if (known !== null) this.revocations.noteEpoch(groupId, known, this.#identity.nowMs(), true);

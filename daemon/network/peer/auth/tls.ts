@@ -14,8 +14,8 @@ const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number);
 const GROUPS = major > 3 || (major === 3 && minor >= 5) ? 'X25519MLKEM768:X25519:P-256' : 'auto';
 
 /**
- * The TLS options for outgoing links, which share one context, and for the listener. Session tickets are disabled, so
- * every link authenticates both keys.
+ * Returns the TLS options for outgoing connections, which share one context, and for the listener. Session tickets are
+ * disabled, so every connection authenticates both keys.
  */
 export function peerTlsOptions(identity: { readonly keyPem: string; readonly certPem: string }): SecureContextOptions {
   return {

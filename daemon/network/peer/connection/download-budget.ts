@@ -15,7 +15,7 @@ export class DownloadBudget {
     this.#limiter = limiter;
   }
 
-  /** Pauses the link until the limiter has granted all of its bytes. */
+  /** Charges received bytes, and pauses the connection until the limiter has granted all of them. */
   pay(link: PeerLink, bytes: number): void {
     const onPaid = (): void => {
       const unpaid = this.#unpaid.get(link)! - 1;

@@ -9,10 +9,16 @@ import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_FRAME_HEADER_SIZE, BLOCK_HEADER_SIZE, readBlockHeader } from '../../../../codec/peer/peer-messages.ts';
 import { readFrameHeader } from '../../../../codec/wire/frames.ts';
 
-/** Payload bytes that arrive with a header are copied, so this is small. It still holds most control frames. */
+/**
+ * The size of the header buffer. It is small because payload bytes that arrive with a header are copied. It still holds
+ * most control frames.
+ */
 const HEAD_SIZE = 1024;
 const NOWHERE_SIZE = 64 * 1024;
-/** For data that arrives during a pause: a TLS read is decrypted to its end even after the socket was paused. */
+/**
+ * The buffer size for data that arrives during a pause: a TLS read is decrypted to its end even after the socket was
+ * paused.
+ */
 const OVERFLOW_CHUNK_SIZE = 64 * 1024;
 
 export interface BlockHeader {
@@ -24,13 +30,13 @@ export interface BlockHeader {
 export interface FrameReaderHandlers {
   /** The maximum payload of this frame type in the current state; undefined if the type is unexpected. */
   payloadMax(type: string): number | undefined;
-  /** Any frame but a block. `payload` is only valid during the call. */
+  /** Handles any frame but a block. `payload` is only valid during the call. */
   onFrame(type: string, payload: Buffer): void;
   /**
    * The payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is called.
    */
   onBlock(header: BlockHeader): Buffer | null | 'wait';
-  /** A block frame's content is complete. `kept`: it was written to the supplied buffer. */
+  /** Called when a block's content is complete. @param kept it was written to the supplied buffer. */
   onBlockEnd(header: BlockHeader, kept: boolean): void;
 }
 
@@ -147,7 +153,7 @@ export class FrameReader {
     };
   }
 
-  /** Ends the link. Later bytes are discarded. */
+  /** Stops parsing. Later bytes are discarded. */
   end(): void {
     this.#isOver = true;
     this.#overflow = [];
@@ -249,7 +255,10 @@ export class FrameReader {
   }
 }
 
-/** Node's `copy` and `set` move unaligned bytes into shared memory one by one, which is eight times slower than `fill`. */
+/**
+ * Copies bytes with `fill`. Node's `copy` and `set` move unaligned bytes into shared memory one by one, which is eight
+ * times slower.
+ */
 function copyInto(target: Buffer, bytes: Buffer): void {
   target.fill(bytes, 0, bytes.length);
 }

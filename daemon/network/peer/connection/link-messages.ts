@@ -1,12 +1,12 @@
-// Converts between link frames and message values.
+// Converts between peer frames and message values.
 
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../../../codec/peer/peer-messages.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 
-/** See codec/content/chunk-signatures.ts. */
+/** A message outside the piece protocol: for proofs, deltas (codec/content/chunk-signatures.ts) or batches. */
 export type Detail =
-  // See codec/tracker/proof.ts. The question's number takes the place of the piece index.
+  // See codec/tracker/proof.ts. The request number takes the place of the piece index.
   | { readonly type: 'confirm'; readonly piece: number; readonly copies: [hash: Uint8Array, path: string | null][] }
   | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }
   | { readonly type: 'describe'; readonly piece: number }
@@ -71,7 +71,7 @@ export function toMessage(
   }
 }
 
-/** @throws MtError PROTOCOL */
+/** Decodes a proof, delta or batch frame. @throws MtError PROTOCOL */
 export function toDetail(type: Detail['type'], payload: Buffer): Detail {
   if (type === 'describe') return { type, piece: decodePeerFrame(type, payload)[0] };
   if (type === 'parts') {

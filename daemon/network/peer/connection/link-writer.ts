@@ -1,11 +1,11 @@
-// The writing side of one connection. The control frames of one event loop turn are written together, then one block at
-// a time.
+// The writing side of one socket. The control frames of one event loop turn are written together, then one block at a
+// time.
 //
 // Only one block may wait in the TLS stream, because Node copies several waiting blocks into new memory.
 import type { TLSSocket } from 'node:tls';
 import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
 
-/** Unsent control bytes for a peer that does not read, plus the largest content frame. */
+/** The limit on unsent bytes: the control frames for a peer that does not read, plus the largest content frame. */
 const UNSENT_BYTES_MAX = 1024 * 1024 + RUN_PIECE_SIZE_MAX;
 /** The timeout for writing one block to a peer that does not read: a floor of about 8 KB/s. */
 const STUCK_MS_MAX = 30_000;
@@ -39,7 +39,10 @@ export class LinkWriter {
     this.#pendingBytes += frame.length;
   }
 
-  /** @param done called when the kernel has accepted the bytes or the connection has ended. The buffer is then free. */
+  /**
+   * Queues a block.
+   * @param done called when the kernel has accepted the bytes or the socket has closed. The buffer is then free.
+   */
   sendContent(bytes: Buffer, done: () => void): void {
     if (this.#isOver) return void setImmediate(done);
     this.saidAtMs = performance.now();

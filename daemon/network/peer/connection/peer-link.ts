@@ -1,5 +1,5 @@
-// An authenticated link to one peer for one file. It owns the write order (control frames before content), keepalives
-// and shutdown. The swarm interprets the messages.
+// An authenticated connection to one peer for one file, over one socket or several parallel ones. It owns the write
+// order (control frames before content), keepalives and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
@@ -21,15 +21,15 @@ import type { LinkReader, PauseReason } from './link-reader.ts';
 import { LinkWriter } from './link-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
 
-/** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
+/** A keepalive is sent after this much idle time, to distinguish a dead host from an idle peer. */
 const ALIVE_INTERVAL_MS = 1_000;
 /** How often the timeout is checked. */
 const ALIVE_CHECK_MS = 500;
-/** Three missed keepalives. With the check interval, a dead host is dropped within 5 s. */
+/** The idle timeout: three missed keepalives. With the check interval, a dead host is dropped within 5 s. */
 const SILENT_MS_MAX = 4_400;
 /**
- * On a slow link, keepalives queue behind content or are retransmitted seconds later. Silences longer than this extend
- * the timeout.
+ * Silences longer than this extend the timeout. On a slow path, keepalives queue behind content or are retransmitted
+ * seconds later.
  */
 const USUAL_SILENCE_MS = 1_600;
 const PATIENCE = 4;
@@ -38,7 +38,7 @@ const PATIENCE_MS_MAX = 30_000;
 const SLOW_SILENT_MS_MAX = 15_000;
 /**
  * Every nth check sends an echo request to measure the round trip. The accepting side also sends one at once, before
- * content queues up, and with its first checks, since new connections answer slowly.
+ * content queues up, and with its first checks, since new connections respond slowly.
  */
 const ECHO_EVERY = 12;
 const FIRST_ECHOES = 3;
@@ -55,15 +55,15 @@ export interface LinkOwner {
   onMessage?(link: PeerLink, message: PieceMessage): void;
   onBlock?(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
   onBlockEnd?(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
-  /** A delta or batch message. */
+  /** Handles a proof, delta or batch message. */
   onDetail?(link: PeerLink, detail: Detail): void;
   onTicket?(link: PeerLink, ticket: Uint8Array): void;
-  /** Content bytes arrived: possibly part of a block, or the sum of several reads. */
+  /** Called when content arrives: possibly part of a block, or the sum of several reads. */
   onContent?(link: PeerLink, bytes: number): void;
   /** Under a rate limit, every read is reported. */
   readonly isContentLimited?: boolean;
   onRtt?(link: PeerLink, rttMs: number): void;
-  /** Whether keepalives may be queued behind content on a slow link. Default: false. */
+  /** Reports whether keepalives may be queued behind content on a slow path. Default: false. */
   isSlow?(link: PeerLink): boolean;
   onClose(link: PeerLink, error: MtError): void;
 }
@@ -80,7 +80,7 @@ export interface LinkOptions {
   readonly rttMs: number | null;
   /** The reader of a download link. */
   readonly input: LinkReader | null;
-  /** Its bytes go through a relay. */
+  /** The connection goes through a relay. */
   readonly isRelayed?: boolean;
   /** The dialler's hello has `runs`. */
   readonly takesRuns?: boolean;
@@ -101,7 +101,10 @@ export class PeerLink {
   readonly welcome: WelcomeFields;
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
-  /** Links with the same key are one neighbour of a swarm. A daemon that reads ranges of a file while it downloads it is two. */
+  /**
+   * Connections with the same key are one neighbour of a swarm. A daemon that reads ranges of a file while it downloads
+   * it is two.
+   */
   neighbourKey: string;
   owner: LinkOwner | null = null;
   /** Called when a parallel stream joins, so that queued content can use it. */
@@ -111,7 +114,7 @@ export class PeerLink {
   readonly #sockets: TLSSocket[];
   readonly #main: LinkWriter;
   readonly #stripedWriter: StripedWriter;
-  /** One reader for each connection that receives content. */
+  /** One reader for each socket that receives content. */
   readonly #linkReaders: LinkReader[];
   #over: MtError | null = null;
   #heardAtMs = performance.now();
@@ -144,7 +147,7 @@ export class PeerLink {
     return this.#over === null;
   }
 
-  /** Largest payload that the other side may send now. */
+  /** Returns the largest payload of this type that the peer may send. */
   payloadMax(type: string): number | undefined {
     if (type === 'block' && this.takesRuns && this.role === 'download') return BLOCK_HEADER_SIZE + RUN_PIECE_SIZE_MAX;
     return peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
@@ -156,7 +159,7 @@ export class PeerLink {
     this.#heardAtMs = nowMs;
   }
 
-  /** @throws MtError PROTOCOL if the payload does not match its type. */
+  /** Decodes and dispatches a control frame. @throws MtError PROTOCOL if the payload does not match its type. */
   onFrame(type: string, payload: Buffer): void {
     if (this.#over) return;
     if (!isPeerFrameType(type)) throw new MtError('PROTOCOL', `unexpected frame type "${type}"`);
@@ -237,7 +240,7 @@ export class PeerLink {
     this.#say('ticket', [ticket]);
   }
 
-  /** Another connection of this link, for content only. @param linkReader of a download link. */
+  /** Adds a parallel stream, for content only. A download connection passes the socket's reader. */
   join(socket: TLSSocket, linkReader: LinkReader | null): void {
     if (this.#over) return void socket.destroy();
     this.#sockets.push(socket);
@@ -248,7 +251,7 @@ export class PeerLink {
   }
 
   /**
-   * Stops using parallel streams once other peers fetch too. One connection each fills the uplink, and more would only
+   * Stops using parallel streams once other peers fetch too. One socket each fills the uplink, and more would only
    * compete.
    */
   narrow(): void {
@@ -259,7 +262,7 @@ export class PeerLink {
     return this.#sockets.length;
   }
 
-  /** The blocks queued on the connection that the next block would use. */
+  /** The blocks queued on the socket that the next block would use. */
   get unsentBlocks(): number {
     return this.#stripedWriter.unsentBlocks;
   }

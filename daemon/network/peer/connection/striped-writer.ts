@@ -1,21 +1,21 @@
-// Stripes a link's blocks over its connections: one, or several on a high-latency path. Each block takes the connection
-// with the earliest expected arrival, so that the slowest one does not finish last on its own.
+// Stripes a connection's blocks over its sockets: one, or several on a high-latency path. Each block takes the socket
+// with the earliest expected arrival, so that the slowest socket does not finish last on its own.
 //
-// One TCP connection starts too slowly over a long round trip. Several distant receivers get one connection each and are paced, because
-// together they would overflow the router's queue.
+// One TCP stream starts too slowly over a long round trip. Several distant receivers get one socket each and are paced,
+// because together they would overflow the router's queue.
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import type { LinkWriter } from './link-writer.ts';
 
-/** The half-life of the moving average of each connection's throughput. */
+/** The half-life of the moving average of each socket's throughput. */
 const HALF_LIFE_MS = 1_000;
-/** A prior, so that all connections start with the same speed. */
+/** A prior, so that all sockets start with the same speed. */
 const ARRIVED_BYTES_MIN = 4 * BLOCK_SIZE;
 
 interface Lane {
   readonly linkWriter: LinkWriter;
   /** Written, and not yet acknowledged. */
   bytesUnderWay: number;
-  /** Decays exponentially. */
+  /** The acknowledged bytes, with exponential decay. */
   bytesArrived: number;
 }
 
@@ -28,7 +28,7 @@ export class StripedWriter {
   #agedAtMs = 0;
   #isNarrow = false;
 
-  /** @param main the connection for control frames, which carries an offer before its content. */
+  /** @param main the socket for control frames, which carries an offer before its content. */
   constructor(main: LinkWriter) {
     this.#main = main;
     this.#last = this.add(main);
@@ -44,18 +44,20 @@ export class StripedWriter {
     return lane;
   }
 
-  /** Uses only the first connection from now on, unless several have already delivered. */
+  /** Uses only the first socket from now on, unless a piece has already been acknowledged. */
   narrow(): void {
     this.#isNarrow ||= this.#lanes.every(({ bytesArrived }) => bytesArrived === 0);
   }
 
-  /** The blocks queued on the connection that the next block would use. */
+  /** The blocks queued on the socket that the next block would use. */
   get unsentBlocks(): number {
     return this.#next.linkWriter.unsentBlocks;
   }
 
   /**
-   * @param piece null if its arrival will not be acknowledged. @param isRest it continues the block that was sent last.
+   * Queues content on the best socket.
+   * @param piece null if its arrival will not be acknowledged.
+   * @param isRest it continues the block that was sent last.
    */
   send(bytes: Buffer, done: () => void, { piece, isRest }: { piece: number | null; isRest: boolean }): void {
     if (!isRest) this.#last = this.#next;
@@ -70,7 +72,7 @@ export class StripedWriter {
     });
   }
 
-  /** The peer has received the piece or, with `isWhole` false, has cancelled it. */
+  /** Records that the peer has received the piece or, with `isWhole` false, has cancelled it. */
   onArrived(piece: number, isWhole: boolean, nowMs = performance.now()): void {
     const age = 2 ** ((this.#agedAtMs - nowMs) / HALF_LIFE_MS);
     this.#agedAtMs = nowMs;

@@ -100,10 +100,10 @@ export class LocalAddresses {
     this.#timer.stop();
   }
 
-  /** @returns whether the addresses changed. */
+  /** Recomputes the addresses. @returns whether they changed. */
   #update(): boolean {
     const all = this.#addresses();
-    // Kept while no tracker is connected, since each change costs a log entry.
+    // Keep the main address while no tracker is connected, since each change costs a log entry.
     const stays = this.#options.hostTowardsTrackers() === null && all.some((address) => isSame(address, this.#main));
     const main = this.#options.announce ?? (stays ? this.#main : (all[0] ?? this.#main));
     const others = all.filter((address) => !isSame(address, main)).slice(0, OTHER_ADDRESSES_MAX);

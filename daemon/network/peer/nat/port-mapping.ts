@@ -2,8 +2,10 @@
 // default gateway, so other senders are ignored. The mapping is renewed at half its lifetime and when the router
 // announces a restart, and is released on shutdown.
 //
-//   request: 0 ‖ 0 (which address?)                                         answer: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
-//            0 ‖ 2 (map TCP) ‖ 0 0 ‖ port 2 ‖ port outside 2 ‖ seconds 4            0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ outside 2 ‖ seconds 4
+//   address  request:  0 ‖ 0
+//            response: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
+//   map TCP  request:  0 ‖ 2 ‖ 0 0 ‖ port 2 ‖ external port 2 ‖ seconds 4
+//            response: 0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ external port 2 ‖ seconds 4
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +19,7 @@ const MAP_TCP = 2;
 const ANSWER = 128;
 const ADDRESS_ANSWER_SIZE = 12;
 const MAP_ANSWER_SIZE = 16;
-/** The RFC's recommendation: two hours. */
+/** The requested lifetime: two hours, as the RFC recommends. */
 const TTL_S = 7_200;
 /** The first retransmission timeout. It doubles each time. */
 const WAIT_FIRST_MS = 250;
@@ -26,9 +28,9 @@ const GIVE_BACK_TRIES = 2;
 const AGAIN_MS = 60_000;
 /** The minimum renewal interval, for routers that grant very short lifetimes. */
 const AGAIN_MS_MIN = 1_000;
-/** After an announcement, each client waits a random time up to this, so that the router is not asked by all at once (RFC 6886 §3.7). */
+/** After an announcement, each client waits a random time up to this, so that not all renew at once (RFC 6886 §3.7). */
 const RENEW_SPREAD_MS = 5_000;
-/** Indexed by result code. */
+/** Error messages, indexed by result code. */
 const REFUSALS = [
   '',
   'it knows only another version of NAT-PMP',
@@ -48,13 +50,13 @@ export class PortMapping {
   readonly #options: PortMappingOptions;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
-  /** Ends the pause before the router is asked again. */
+  /** Interrupts the pause before the next request to the router. */
   #wake = new AbortController();
   /** The network has changed, so the mapping may belong to another router. */
   #isElsewhere = false;
   #granted: { readonly address: Address; readonly port: number; readonly endsAtMs: number } | null = null;
   #problem: string | null = null;
-  /** The router that was asked last. */
+  /** The router of the last request. */
   #gateway: string | null = null;
   #renewTimer: NodeJS.Timeout | null = null;
 
@@ -80,7 +82,7 @@ export class PortMapping {
     this.#wake.abort();
   }
 
-  /** Releases the mapping, if the router answers soon. */
+  /** Releases the mapping, if the router responds soon. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#wake.abort();
@@ -92,8 +94,8 @@ export class PortMapping {
   }
 
   /**
-   * The router may have lost the mapping. It repeats its announcement ten times; renewing an existing mapping is
-   * harmless.
+   * Schedules a renewal, since the router may have lost the mapping. It repeats its announcement ten times; renewing an
+   * existing mapping is harmless.
    */
   #onAnnounced(from: string): void {
     if (from !== this.#gateway) return;
@@ -120,7 +122,7 @@ export class PortMapping {
     }
   }
 
-  /** @returns the mapping's lifetime in ms. */
+  /** Requests the external address and the mapping. @returns the mapping's lifetime in ms. */
   async #map(socket: Socket, signal: AbortSignal): Promise<number> {
     const listenPort = this.#options.listenPort();
     if (listenPort === null) throw new Error('the daemon listens nowhere now');
@@ -162,7 +164,10 @@ function mapRequest(port: number, outside: number, seconds: number): Buffer {
   return bytes;
 }
 
-/** @throws Error when the router refuses, or does not answer. */
+/**
+ * Sends a request with retransmissions, and returns the response.
+ * @throws Error if the router refuses, or does not respond.
+ */
 async function request(
   socket: Socket,
   question: Buffer,
@@ -192,7 +197,10 @@ async function request(
   throw silent(socket.remoteAddress().address);
 }
 
-/** Whether it answers this request, and not an earlier one for another port. A refusal may be shorter than a result. */
+/**
+ * Reports whether a packet responds to this request, and not to an earlier request for another port. A refusal may be
+ * shorter than a result.
+ */
 function isAnswer(answer: Buffer, question: Buffer): boolean {
   if (answer.length < 8 || answer[0] !== 0 || answer[1] !== question[1]! + ANSWER) return false;
   if (answer.readUInt16BE(2) !== 0) return true;
@@ -210,7 +218,7 @@ function silent(router: string): Error {
   return new Error(`the router ${router} does not answer: it does not know NAT-PMP, or it is switched off there`);
 }
 
-/** Whether peers could dial it: not 0.0.0.0/8, loopback, link-local or multicast. */
+/** Reports whether peers could dial an address: it is not 0.0.0.0/8, loopback, link-local or multicast. */
 function isOutside(host: Uint8Array): boolean {
   const [first = 0, second] = host;
   return first > 0 && first !== 127 && first < 224 && !(first === 169 && second === 254);

@@ -1,6 +1,6 @@
-// The requesting side of connection reversal, for a peer that cannot be dialled. The trackers ask it to dial this
-// daemon, and both sides attempt hole punching at the same time. The connection arrives at our listener and names the
-// call that it answers.
+// The requesting side of connection reversal, for a peer that cannot be dialled. The trackers forward a request (a
+// "call") that the peer dial this daemon, and both sides attempt hole punching at the same time. The connection arrives
+// at our listener and names its call.
 
 import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -46,7 +46,8 @@ export class ReversalRequester {
   }
 
   /**
-   * @param peer its `ticket` is ours for that file; the seeder dials nobody without one.
+   * Requests that a peer dial this daemon.
+   * @param peer its `ticket` is ours for that file; the seeder dials nobody without a ticket.
    * @param onFailed called if the peer will not connect.
    * @returns a function that cancels the request.
    */
@@ -88,7 +89,7 @@ export class ReversalRequester {
     return end;
   }
 
-  /** @returns a function that leaves the queue and starts the next call. */
+  /** Queues a call to a peer. @returns a function that leaves the queue and starts the next call. */
   #enqueue(sharer: string, begin: () => void): () => void {
     const line = this.#lines.get(sharer) ?? [];
     this.#lines.set(sharer, line);

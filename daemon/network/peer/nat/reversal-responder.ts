@@ -20,7 +20,10 @@ import { meetAtRelay, punch } from './traversal.ts';
 /** The timeout of one call, relay included. The caller's is slightly longer. */
 const ANSWER_MS_MAX = 10_000;
 const CALLS_AT_ONCE_MAX = 64;
-/** Per caller: twice what it starts at once, since it sees a call end before this side does. */
+/**
+ * The limit on concurrent calls per caller: twice what a caller starts at once, since it sees a call end before this
+ * side does.
+ */
 const CALLS_OF_ONE_MAX = 16;
 /** The rate of failed calls that one caller may cause. */
 const TRIES = { burst: 30, perSecond: 0.5 };
@@ -31,7 +34,7 @@ export interface ReversalResponderOptions {
   /** This daemon's own key. */
   readonly key: KeyObject;
   readonly trackers: TrackerPort;
-  /** @throws MtError when the caller has no right to the file. */
+  /** Authorises a call. @throws MtError if the caller has no right to the file. */
   readonly check: (call: PeerCall) => void;
   /** Hands the socket to the listener, as if the caller had dialled. */
   readonly accept: (socket: TLSSocket, fingerprint: string) => void;
@@ -131,7 +134,7 @@ export class ReversalResponder {
     });
   }
 
-  /** @throws MtError OVERLOADED */
+  /** Admits a call under the concurrency and rate limits. @throws MtError OVERLOADED */
   #enter(fingerprint: string): void {
     const underWay = this.#underWay.get(fingerprint) ?? 0;
     if (this.#count >= CALLS_AT_ONCE_MAX || underWay >= CALLS_OF_ONE_MAX) {

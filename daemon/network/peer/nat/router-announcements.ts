@@ -9,7 +9,8 @@ const ANNOUNCEMENT_SIZE = 12;
 const ADDRESS_ANSWER = 128;
 
 /**
- * If the port cannot be bound, no announcements arrive, and mappings are renewed on their usual schedule.
+ * Listens for routers' announcements. If the port cannot be bound, none arrive, and mappings are renewed on their usual
+ * schedule.
  * @param onAnnounced receives the sender's address, which may be any host on the local network.
  * @returns a function that stops listening.
  */

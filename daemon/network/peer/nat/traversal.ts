@@ -17,8 +17,8 @@ import type { TrackerPort } from '../../flow/ports.ts';
 const RETRY_PAUSE_MS = 100;
 
 /**
- * TCP hole punching (RFC 5128 §3.4). Both sides dial each other at once, each from the port of its tracker connection,
- * so that each NAT treats the other's packets as replies. It needs NATs with endpoint-independent mapping.
+ * Connects by TCP hole punching (RFC 5128 §3.4). Both sides dial each other at once, each from the port of its tracker
+ * connection, so that each NAT treats the other's packets as replies. It needs NATs with endpoint-independent mapping.
  * @param from the local end of a tracker connection.
  * @param to the peer's address as its tracker sees it.
  */
@@ -36,7 +36,10 @@ export async function punch(from: Address, to: Address, signal: AbortSignal): Pr
   }
 }
 
-/** The last resort: both sides dial a relay, which forwards their encrypted traffic. @param key this daemon's own. */
+/**
+ * Connects through a relay, as a last resort. Both sides dial the relay, which forwards their encrypted traffic.
+ * @param key this daemon's private key.
+ */
 export async function meetAtRelay(
   { address, tracker, pass }: Meeting,
   trackers: Pick<TrackerPort, 'connectTo'>,

@@ -13,7 +13,7 @@ import { type FileIdentity, identityOf, sameFile } from '../../../base/system/fi
 import type { Copies } from '../../../storage/local-content/copies.ts';
 import type { LocalCopy } from '../../../storage/local-content/holder.ts';
 
-/** Commands and other transfers wait at most this long, plus one file. */
+/** The time slice. Commands and other transfers wait at most this long, plus one file. */
 const SLICE_MS = 4;
 const ABSENT: RecordHeader = { sizeBytes: 0, modifiedAtMs: 0, isExecutable: false };
 
@@ -30,7 +30,10 @@ export class BatchReader {
   #next = 0;
   /** The file whose header was written and whose content is not complete. */
   #file: OpenFile | null = null;
-  /** Open during one slice only, so that reading stops when a directory is moved out of the folder. */
+  /**
+   * The folder's root. It is open during one slice only, so that reading stops when a directory is moved out of the
+   * folder.
+   */
   #root: { readonly path: string; readonly fd: number; readonly descent: Descent } | null = null;
 
   constructor(copies: Copies, groupId: string, hashes: readonly Uint8Array[]) {
@@ -95,7 +98,10 @@ export class BatchReader {
     return null;
   }
 
-  /** @returns null if a symlink leads to the root. @throws as Descent.at */
+  /**
+   * Returns a path to a copy that follows no symlink, or null if a symlink leads to the root.
+   * @throws as DirectoryHandle.openFile
+   */
   #pathOf({ path, within }: LocalCopy): string | null {
     if (!within) return path;
     const { root, relative } = within;
@@ -125,7 +131,10 @@ export class BatchReader {
   }
 }
 
-/** @returns `skipped` if the file is not sent, but is not known to be missing or changed either. */
+/**
+ * Opens a small file and checks its identity.
+ * @returns `skipped` if the file is not sent, but is not known to be missing or changed either.
+ */
 function openSmall(pathOf: () => string | null, expected: FileIdentity): OpenFile | 'missing' | 'changed' | 'skipped' {
   const { sizeBytes } = expected;
   if (sizeBytes === 0 || sizeBytes > SMALL_FILE_BYTES_MAX) return 'skipped';

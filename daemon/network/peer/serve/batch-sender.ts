@@ -1,5 +1,5 @@
-// Sends the batches that one link asked for (codec/tracker/batch.ts). They take turns block by block, so that a single file does not wait behind a
-// large batch. A block is read only when the socket has room for it.
+// Sends the batches that one connection has requested (codec/tracker/batch.ts). They are interleaved block by block, so
+// that a single file does not wait behind a large batch. A block is read only when the socket can take it.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
@@ -15,7 +15,7 @@ type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 export class BatchSender {
   readonly #link: PeerLink;
   readonly #resources: SendResources;
-  /** By number; the batch whose turn it is comes first. null: its ticket is still being checked. */
+  /** The batches by number, in round-robin order. `reader` is null while the ticket is being checked. */
   readonly #batches = new Map<number, { reader: BatchReader | null }>();
   #isSending = false;
 
@@ -24,7 +24,7 @@ export class BatchSender {
     this.#resources = resources;
   }
 
-  /** @param admit checks the ticket. Its error ends the link. */
+  /** Adds a batch, and sends it once admitted. @param admit checks the ticket. Its error closes the connection. */
   add(number: number, admit: () => Promise<BatchReader>): void {
     if (this.#batches.has(number) || this.#batches.size >= LINK_BATCHES_MAX) {
       return this.#link.fail(new MtError('PROTOCOL', `batch: expected at most ${LINK_BATCHES_MAX}, each number once`));
@@ -77,7 +77,7 @@ export class BatchSender {
   }
 
   /**
-   * Sends one block within the upload limit, and resolves when the socket has room for another.
+   * Sends one block within the upload limit, and resolves when the socket can take another.
    * @param buffer from the pool, with the content after the frame header. It returns to the pool.
    */
   async #sendBlock(buffer: Buffer, block: BlockHeader): Promise<void> {

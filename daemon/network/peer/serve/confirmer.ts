@@ -1,4 +1,4 @@
-// The answering side of fresh proof: checks each copy on the disk now.
+// The responding side of fresh proof: checks each copy on the disk now.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../../codec/errors.ts';
@@ -13,14 +13,17 @@ const SLICE_COPIES = 100;
 
 export class Confirmer {
   readonly #copies: Copies;
-  /** A link has one question at a time. */
+  /** The connections with a request in progress. Each may have only one. */
   readonly #busy = new WeakSet<PeerLink>();
 
   constructor(copies: Copies) {
     this.#copies = copies;
   }
 
-  /** The link's ticket has shown that its peer is a member of the group. */
+  /**
+   * Checks the requested copies and sends the results. The connection's ticket has shown that its peer is a member of
+   * the group.
+   */
   answer(link: PeerLink, groupId: string, { piece, copies }: Extract<Detail, { type: 'confirm' }>): void {
     if (this.#busy.has(link)) return link.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
     this.#busy.add(link);

@@ -38,12 +38,12 @@ export class GroupLinks implements LinkOwner {
     this.#links.set(link, { groupId, batches: new BatchSender(link, this.#parts.resources) });
   }
 
-  /** Each link with its group. */
+  /** Returns each connection with its group. */
   entries(): [PeerLink, string][] {
     return [...this.#links].map(([link, { groupId }]) => [link, groupId]);
   }
 
-  /** @param groupId null closes the links of all groups. */
+  /** Closes a group's connections, or with null those of all groups. */
   close(groupId: string | null, error: MtError): void {
     for (const [link, group] of this.entries()) if (groupId === null || groupId === group) link.close(error);
   }
@@ -59,7 +59,7 @@ export class GroupLinks implements LinkOwner {
     if (message.type === 'cancel') this.#links.get(link)?.batches.cancel(message.piece);
   }
 
-  /** @throws MtError PROTOCOL, FORBIDDEN */
+  /** Validates a batch request and its ticket, and returns its reader. @throws MtError PROTOCOL, FORBIDDEN */
   async #admitBatch(
     link: PeerLink,
     groupId: string,
@@ -72,7 +72,7 @@ export class GroupLinks implements LinkOwner {
     return new BatchReader(this.#parts.copies, groupId, chosen);
   }
 
-  /** A valid ticket keeps the link open until it expires. @throws MtError FORBIDDEN */
+  /** Checks a ticket's bearer, and keeps the connection open until the ticket expires. @throws MtError FORBIDDEN */
   async #accept(link: PeerLink, grant: Grant): Promise<void> {
     await this.#parts.bearers.confirm(grant);
     this.#parts.tickets.extend(link, grant);

@@ -41,7 +41,7 @@ interface Served extends FileRef {
   /** The complete file that is served; null while it is a download. */
   content: Place | null;
   idleWatches: number;
-  /** By performance.now(). */
+  /** When the file is next checked, by performance.now(). */
   checkAtMs: number;
 }
 
@@ -49,7 +49,10 @@ export class Serving implements Gate {
   readonly #ports: PeerPorts;
   readonly #resources: SwarmResources;
   readonly #log: Logger;
-  /** By `keyOf`. A user and a folder may download the same version at once: a finished copy answers, else the first one. */
+  /**
+   * The served swarms, by `keyOf`. A user and a folder may download the same version at once: a finished copy serves,
+   * else the first download.
+   */
   readonly #served = new Map<string, Served[]>();
   /** Shares being opened, so that concurrent requests open one only once. */
   readonly #opening = new Map<string, Promise<Served>>();
@@ -86,7 +89,7 @@ export class Serving implements Gate {
     return {
       ticket,
       attributes: served.content && (await served.swarm.file.attributes()),
-      isLone: served.swarm.links('upload').next().done === true, // now
+      isLone: served.swarm.links('upload').next().done === true, // evaluated after the await
       enter: (link) => {
         served.idleWatches = 0;
         // The user was removed, or the share ended, during the handshake.
@@ -126,13 +129,13 @@ export class Serving implements Gate {
     this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, checkAtMs: 0 });
   }
 
-  /** The download has become a share. From now on this class closes its swarm and file. */
+  /** Turns a download's swarm into a share's. From now on this class closes the swarm and its file. */
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
     const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
     if (served) served.content = share;
   }
 
-  /** The download ended without becoming a share. Its owner closes the swarm. */
+  /** Unregisters a download that ended without becoming a share. Its owner closes the swarm. */
   remove(file: FileRef, swarm: Swarm): void {
     const served = this.#entries(file, swarm.file.content.manifestHash).find((entry) => entry.swarm === swarm);
     if (served) this.#delete(served);
@@ -153,7 +156,7 @@ export class Serving implements Gate {
       if (isMeant(link, groupId)) link.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
   }
 
-  /** The event stream restarted: rechecks all connected peers. */
+  /** Rechecks all connected peers after the event stream has restarted. */
   onGap(): void {
     const connected = this.#uploadLinks().map(([{ userId, fingerprint }, groupId]) => ({
       userId,
@@ -163,7 +166,7 @@ export class Serving implements Gate {
     this.#bearers.onGap(connected, this.#ports.identity.nowMs());
   }
 
-  /** All upload links, with the group of each. */
+  /** Returns all upload connections, with the group of each. */
   #uploadLinks(): [PeerLink, string][] {
     const served = this.#all().flatMap(({ swarm, groupId }) =>
       [...swarm.links('upload')].map((link): [PeerLink, string] => [link, groupId]),
@@ -323,7 +326,7 @@ function notShared(): MtError {
   return new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
 }
 
-/** Each version has its own key. */
+/** Returns the map key of one version of a file. */
 function keyOf({ groupId, fileName }: FileRef, manifestHash: Uint8Array): string {
   return `${groupId}/${fileName}/${hexOf(manifestHash)}`;
 }

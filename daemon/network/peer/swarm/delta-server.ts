@@ -23,8 +23,8 @@ export class DeltaServer {
   }
 
   /**
-   * @param detail a request about a local piece.
-   * @param sendParts sends these byte ranges of it.
+   * Handles a request for a local piece's signatures or byte ranges.
+   * @param sendParts sends these byte ranges of the piece.
    * @throws MtError PROTOCOL
    */
   onDetail(link: PeerLink, detail: Detail, sendParts: (parts: Parts) => void): void {
@@ -62,7 +62,7 @@ export class DeltaServer {
       const piece = asked.shift()!;
       if (asked.length > 0) this.#waiting.set(link, asked);
       const bytes = link.isOpen ? await this.#signaturesOf(piece, memory) : null;
-      // Empty signatures tell the peer to request the whole piece.
+      // Empty signatures make the peer request the whole piece.
       if (link.isOpen) link.tell({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
     }
     this.#isWorking = false;

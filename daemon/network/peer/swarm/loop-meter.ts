@@ -1,6 +1,6 @@
 // Measures the event loop's utilisation, without a timer of its own.
 
-/** Long enough to span several turns of a saturated loop. */
+/** The minimum sampling interval: long enough to span several iterations of a saturated loop. */
 const SAMPLE_MS_MIN = 200;
 
 export class LoopMeter {

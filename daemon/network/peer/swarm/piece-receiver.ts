@@ -20,7 +20,7 @@ import type { PeerLink } from '../connection/peer-link.ts';
  */
 const BACKLOG_BYTES_MAX = 3 * RUN_PIECES_MAX * RUN_PIECE_SIZE_MAX;
 
-/** The block that a connection is receiving. Its frames arrive consecutively. */
+/** The block that a socket is receiving. Its frames arrive consecutively. */
 interface Incoming {
   readonly link: PeerLink;
   readonly piece: number;
@@ -42,9 +42,9 @@ export interface PieceReceiverOptions {
   readonly hash: Pick<WholeHash, 'onVerified'>;
   readonly wants: (link: PeerLink, claim: BlockClaim) => boolean;
   readonly report: (event: TransferEvent) => void;
-  /** A complete block arrived on this link. `kept`: it was stored. */
+  /** Called when a complete block has arrived. `kept`: it was stored. */
   readonly onBlock: (link: PeerLink, claim: BlockClaim, kept: boolean) => void;
-  /** The piece could not be written, for example because the disk is full. */
+  /** Called when a piece could not be written, for example because the disk is full. */
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
 
@@ -96,7 +96,7 @@ export class PieceReceiver {
     this.#options.onBlock(link, { piece, offset: block * BLOCK_SIZE, size }, wanted);
   }
 
-  /** A piece that came in one frame replaces the blocks that have arrived of it. */
+  /** Handles a piece that came in one frame. It replaces the piece's earlier blocks. */
   #onPiece({ link, piece, size, wanted, slot }: Incoming): void {
     const claim = { piece, offset: 0, size };
     const isKept = wanted && this.#options.wants(link, claim);

@@ -23,7 +23,11 @@ export interface SwarmResources {
   readonly userFiles: UserFiles;
 }
 
-/** @param limits in bytes a second; 0 is none. @param onCrash called when a disk thread dies. */
+/**
+ * Creates the shared resources.
+ * @param limits in bytes a second; 0 is none.
+ * @param onCrash called when a disk thread dies.
+ */
 export function makeResources(limits: { up: number; down: number }, onCrash: (error: Error) => void): SwarmResources {
   const pool = new SlotPool();
   const downLimiter = new Limiter(limits.down);

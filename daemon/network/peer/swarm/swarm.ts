@@ -27,15 +27,17 @@ const ALIVE_REPORT_MS = 100;
 const RATE_REPORT_MS = 500;
 /** How often paused links are reported to the policy: half of the interval that it requires. */
 const HELD_REPORT_MS = 500;
-/** Hashing takes milliseconds, so only recently departed neighbours can be blamed. */
+/**
+ * The number of departed neighbours that are remembered. Hashing takes milliseconds, so only recent ones can be blamed.
+ */
 const DEPARTED_MAX = 256;
 
 export interface SwarmEvents {
-  /** All pieces of a download are verified. */
+  /** Called when all pieces of a download are verified. */
   onComplete?(): void;
   onBanned(peer: { fingerprint: string; userId: string }, reason: BanReason): void;
   onDiskError?(error: { code: string; message: string }): void;
-  /** A download link failed, or the peer closed it. */
+  /** Called when a download connection fails, or the peer closes it. */
   onSourceLost?(link: PeerLink, error: MtError): void;
   onTicket?(link: PeerLink, ticket: Uint8Array): void;
 }
@@ -112,7 +114,7 @@ export class Swarm implements LinkOwner {
           const neighbour = this.#byKey.get(link.neighbourKey);
           const mayBeAhead = link.connectionCount > 1;
           const isWanted = neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
-          // At once, since a later `discard` of the piece's old blocks would take these bytes with it.
+          // Perform these at once, since a later `discard` of the piece's old blocks would take these bytes with it.
           for (const action of this.#transfer.takeActions()) this.#perform(action);
           return isWanted;
         },
@@ -325,7 +327,7 @@ export class Swarm implements LinkOwner {
     if (utilisation !== null) this.#events.push({ type: 'utilisation', utilisation });
   }
 
-  /** A source that this side has paused (rate limit, no memory) does not count as silent. */
+  /** Reports the sources that this side has paused (rate limit, no memory), so that they do not count as silent. */
   #excuseHeldLinks(): void {
     const nowMs = performance.now();
     if (nowMs - this.#heldReportedAtMs < HELD_REPORT_MS) return;

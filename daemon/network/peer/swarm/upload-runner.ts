@@ -147,7 +147,7 @@ export class UploadRunner {
     this.#pump(lane);
   }
 
-  /** @returns false if it has to wait. It then resumes the loop itself. */
+  /** Reads and sends the job's next frame. @returns false if it has to wait. It then resumes the loop itself. */
   #sendNext(lane: Lane, job: Job): boolean {
     const frame = this.#cutFrame(lane, job);
     if (!frame) return false;
@@ -239,7 +239,10 @@ export class UploadRunner {
     lane.blockedTimer ??= setTimeout(() => this.#checkBlocked(lane), BLOCKED_MS);
   }
 
-  /** The timer is left running when the socket drains, which on a fast link happens after every frame. */
+  /**
+   * Reports a socket that has been full for BLOCKED_MS. The timer is left running when the socket drains, which on a
+   * fast path happens after every frame.
+   */
   #checkBlocked(lane: Lane): void {
     lane.blockedTimer = null;
     if (lane.fullAtMs === null) return;
@@ -269,7 +272,7 @@ function rangesOf({ ranges, reverse, count }: UploadJob, piece: number, pieceSiz
   }));
 }
 
-/** Where the range's first block ends. */
+/** Returns the offset at which the range's first block ends. */
 function endOfBlock({ offset, end }: Range): number {
   return Math.min(end, (Math.floor(offset / BLOCK_SIZE) + 1) * BLOCK_SIZE);
 }
