@@ -42,12 +42,12 @@ export interface FileRef {
   readonly fileName: string;
 }
 
-/** The map key of a user's share or download. */
+/** Returns the map key of a user's share or download. */
 export function userFileKey(userId: string, { groupId, fileName }: FileRef): string {
   return `${userId}/${groupId}/${fileName}`;
 }
 
-/** A single name, or a path of a group's tree with U+2215 for each `/` (codec/group-path.ts). */
+/** Reports whether the text is a single name, or a group path with U+2215 for each `/` (codec/group-path.ts). */
 function isValidFlatName(name: string): boolean {
   if (isValidFileName(name)) return true;
   const names = name.split('\u2215');
@@ -62,13 +62,13 @@ export const fileNameSchema = v.pipe(
   v.check(isValidFlatName, 'a file name'),
 );
 
-/** How many rows a file name counts as. Row limits of frames assume 255 bytes for a name. */
+/** Returns how many rows a file name counts as. The row limits of frames assume 255 bytes per name. */
 export function rowsOfName(name: string): number {
   if (name.length * 3 <= FILE_NAME_BYTES_MAX) return 1;
   return Math.ceil(Math.min(encoder.encode(name).length, FLAT_NAME_BYTES_MAX) / FILE_NAME_BYTES_MAX);
 }
 
-/** The leading rows that fit a frame with room for `rowsMax` rows. */
+/** Returns the leading rows that fit a frame with a capacity of `rowsMax` rows. */
 export function rowsThatFit<R extends { readonly file_name: string }>(rows: readonly R[], rowsMax: number): R[] {
   let room = rowsMax;
   const end = rows.findIndex(({ file_name }) => {
@@ -85,7 +85,7 @@ export const passwordSchema = v.pipe(
   v.check((text) => encoder.encode(text).length <= PASSWORD_BYTES_MAX, 'a password'),
 );
 
-/** Bytes of a fixed length, such as a hash or a key fingerprint. */
+/** Returns a schema for bytes of a fixed length, such as a hash or a key fingerprint. */
 export function bytesSchema(length: number) {
   return v.pipe(
     v.instance(Uint8Array),
@@ -116,12 +116,12 @@ export const ipAddressSchema = v.strictObject({
   port: portSchema,
 });
 
-/** An IP address without the IPv4-mapped prefix and without a zone. */
+/** Strips the IPv4-mapped prefix and the zone from an IP address. */
 export function plainHost(host: string): string {
   return host.replace(/^::ffff:(?=\d+\.)/i, '').replace(/%.*$/, '');
 }
 
-/** `[v6]:port` or `host:port`. */
+/** Formats an address as `[v6]:port` or `host:port`. */
 export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -135,7 +135,10 @@ export function requireId(kind: 'user' | 'group', text: string): string {
   );
 }
 
-/** Phones capitalise the first letter, and `Ann` beside `ann` would be a second account that looks like the first. */
+/**
+ * Returns the error for a name that differs from an account's only in case. Phones capitalise the first letter, and
+ * `Ann` beside `ann` would be a second account that looks like the first.
+ */
 export function similarUserExists(typed: string, existing: string): MtError {
   return new MtError(
     'USER_EXISTS',
@@ -144,7 +147,7 @@ export function similarUserExists(typed: string, existing: string): MtError {
   );
 }
 
-/** The name under which a file is known in a group: normalised to NFC, then checked. */
+/** Normalises a file name to NFC, and validates it. @throws MtError INVALID_NAME */
 export function requireFileName(text: string): string {
   const name = text.normalize('NFC');
   if (isValidFlatName(name)) return name;
@@ -160,7 +163,7 @@ export function requirePassword(text: string): string {
   throw new MtError('INVALID_ARGUMENT', `A password must have 1 to ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/** A hostile string made safe for a terminal: control characters shown as `?`, cut at 80 characters. */
+/** Makes an untrusted string safe for a terminal: control characters become `?`, and it is cut at 80 characters. */
 export function printable(text: string): string {
   const shown = text.toWellFormed().replaceAll(new RegExp(CONTROL, 'g'), '?');
   return shown.length > 80 ? `${shown.slice(0, 79)}…` : shown;

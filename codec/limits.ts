@@ -16,7 +16,7 @@ export const PATH_LENGTH_MAX = 4_096;
 
 /** The most uses of one invitation: enough for a lecture hall. */
 export const INVITATION_USES_MAX = 10_000;
-/** The groups of one invitation. */
+/** The most groups in one invitation. */
 export const INVITATION_GROUPS_MAX = 16;
 /** A year. The author of an older invitation has probably forgotten it. */
 export const INVITATION_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
@@ -25,7 +25,7 @@ export const INVITATION_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_DAYS_DEFAULT = 7;
 /** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
-/** What a folder copies to its archive for one link, so that making it takes seconds. */
+/** The most bytes that a folder copies to its archive for one link, so that creating the link takes seconds. */
 export const LINK_KEPT_BYTES_MAX = 2 ** 30;
 export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
@@ -33,14 +33,14 @@ export const LINKS_PER_USER_MAX = 1_000;
 export const APP_PASSWORDS_PER_USER_MAX = 100;
 export const APP_NAME_LENGTH_MAX = 64;
 export const APP_PASSWORD_TTL_MS_MAX = 10 * LINK_TTL_MS_MAX;
-/** What an upload link takes unless its maker chooses otherwise, and the most files that one may choose. */
+/** An upload link's default limits, and the highest file limit that its creator may choose. */
 export const LINK_UPLOAD_FILES_DEFAULT = 1_000;
 export const LINK_UPLOAD_BYTES_DEFAULT = 10 * 1024 ** 3;
 export const LINK_UPLOAD_FILES_MAX = 100_000;
-/** A user's browser and WebDAV sessions together. The oldest one that is not in use makes room. */
+/** The limit on a user's browser and WebDAV sessions together. Beyond it, the oldest idle session is evicted. */
 export const BROWSERS_PER_USER_MAX = 32;
 export const BROWSER_TTL_MS = 30 * 24 * 60 * 60_000;
-/** A WebDAV client sends its password with every request, so it logs in again by itself. */
+/** The lifetime of a WebDAV session. A client sends its password with every request, so it logs in again by itself. */
 export const WEBDAV_TTL_MS = 7 * 24 * 60 * 60_000;
 
 /** Type names in a frame are short ASCII words. */
@@ -48,7 +48,7 @@ export const FRAME_TYPE_BYTES_MAX = 24;
 /** The years 1 to 9999, in Unix ms. A disk may have other times, which no date format shows and no number holds exactly. */
 export const MTIME_MS_MIN = -62_135_596_800_000;
 export const MTIME_MS_MAX = 253_402_300_799_000;
-/** Pieces of a file, so that a manifest stays small; the piece size grows for very large files. */
+/** The most pieces of a file, so that a manifest stays small. Very large files get larger pieces. */
 export const PIECE_COUNT_MAX = 8_192;
 export const PIECE_SIZE_MIN = 64 * KiB;
 /** 8,192 pieces of 64 GiB exceed any real file. */
@@ -61,7 +61,7 @@ export const TREE_ENTRIES_MAX = 50_000;
 export const TREE_BYTES_MAX = 8 * MiB;
 /** The document of an empty directory: only the header. */
 export const TREE_BYTES_MIN = 12;
-/** One path within it: leaves room for the destination in the 4,096 bytes that Linux takes. */
+/** The longest path in a tree. It leaves space for the destination within Linux's 4,096 bytes. */
 export const TREE_PATH_BYTES_MAX = 2_048;
 /** The nesting depth of directories. It exceeds any real tree, and bounds recursion. */
 export const TREE_DEPTH_MAX = 64;
@@ -74,8 +74,8 @@ export const RUN_PIECES_MAX = 8;
 /** Larger pieces do not travel in runs, where a frame holds a whole piece. */
 export const RUN_PIECE_SIZE_MAX = 1024 * 1024;
 /**
- * The largest file that may be fetched over a shared link. For larger ones, a dedicated connection costs comparatively
- * little.
+ * The largest file that may be fetched over a shared connection. For larger files, a dedicated connection costs
+ * comparatively little.
  */
 export const SMALL_FILE_BYTES_MAX = 1 * MiB;
 
@@ -94,31 +94,35 @@ export const CBOR_DEPTH_MAX = 12;
 /** Items of one CBOR document: bounds the objects that a small hostile frame can make us build. */
 export const CBOR_ITEMS_MAX = 200_000;
 
-/** The unanswered requests of one connection. Beyond it the reader pauses, which applies backpressure. */
+/** The most outstanding requests of one connection. Beyond it the reader pauses, which applies backpressure. */
 export const RPC_IN_FLIGHT_MAX = 1_024;
 /**
- * How many of them run at once under fair scheduling (fair-calls.ts). The others wait, since each ends in a burst of
- * work.
+ * How many of one connection's requests run at once under fair scheduling (fair-calls.ts). The others wait, since each
+ * ends in a burst of work.
  */
 export const RPC_AT_WORK_MAX = 32;
-/** The same over all connections. It bounds one burst of answers to about 20 ms. */
+/** How many requests run at once over all connections. It bounds one burst of responses to about 20 ms. */
 export const CALLS_AT_WORK_ALL_MAX = 256;
-/**
- * How long a call counts against that limit. One that waits for a password hash, a quorum or an event costs nothing.
- */
+/** How long a call counts as running. A call that waits for a password hash, a quorum or an event costs nothing. */
 export const CALL_COUNTS_MS = 100;
-/** From this size on a request counts as a large one … */
+/** The size from which a request counts as large. */
 export const LARGE_CALL_BYTES_MIN = 4 * KiB;
-/** … and this many bytes of large requests may run at once: about 20 ms of hashing, disk and network. */
+/** The bytes of large requests that may run at once: about 20 ms of hashing, disk and network. */
 export const LARGE_CALLS_AT_WORK_BYTES_MAX = 768 * KiB;
 /** The bytes of queued requests at which the reader pauses, for one connection and for all together. */
 export const RPC_WAITING_BYTES_MAX = 1 * MiB;
 export const RPC_WAITING_BYTES_ALL_MAX = 64 * MiB;
-/** Event streams are long-lived, so one beyond this limit is refused. Pausing would block the cancels that end them. */
+/**
+ * The most event streams of one connection. Further streams are refused, since pausing would block the cancels that
+ * close these long-lived calls.
+ */
 export const RPC_STREAMS_MAX = 4_096;
 /** Bytes that may wait unsent for one connection before its reader pauses too. */
 export const RPC_UNSENT_BYTES_MAX = 4 * MiB;
-/** Beyond it the connection ends: the sender ignored the limit above, and the other side does not read. */
+/**
+ * The unsent bytes at which a connection is closed: the sender has ignored the limit above, and the other side does not
+ * read.
+ */
 export const RPC_UNSENT_BYTES_HARD_MAX = 64 * MiB;
 /** A connection is closed if none of its pending output drains within this time. */
 export const RPC_UNSENT_STUCK_MS = 60_000;

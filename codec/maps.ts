@@ -1,6 +1,6 @@
 // Helpers for maps and caches.
 
-/** `Map.prototype.getOrInsertComputed`, which Node 24 lacks. */
+/** Returns a key's value, inserting `make()` if it has none. Node 24 lacks `Map.prototype.getOrInsertComputed`. */
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
   key: K,
@@ -13,7 +13,9 @@ export function getOrInsert<K, V>(
   return made;
 }
 
-/** The options of an LRUCache with this many entries at most. With `max`, it would allocate all its slots at once. */
+/**
+ * Returns the options of an LRUCache with at most this many entries. With `max`, it would allocate all slots at once.
+ */
 export function upTo(entryCount: number): { maxSize: number; sizeCalculation: () => number } {
   return { maxSize: entryCount, sizeCalculation: () => 1 };
 }

@@ -1,6 +1,6 @@
-// For work whose failure is an answer, such as reading a file that may be missing or damaged.
+// A helper for work that is expected to fail at times, such as reading a file that may be missing or damaged.
 
-/** @returns null if `work` throws, whatever the error. */
+/** Returns the result of `work`, or null if it throws any error. */
 export function orNull<T>(work: () => T): T | null {
   try {
     return work();

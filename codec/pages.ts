@@ -1,6 +1,6 @@
-// Follows a listing that comes in pages, each of which names where the next one begins.
+// Iteration over listings with cursor pagination.
 
-/** @param read is called with null for the first page. */
+/** Yields every page of a listing. @param read is called with null for the first page. */
 export async function* pagesOf<P extends { readonly next: C | null }, C = string>(
   read: (from: C | null) => Promise<P>,
 ): AsyncGenerator<P> {

@@ -8,12 +8,15 @@ export class StatementCache<Statement> {
     this.#prepare = prepare;
   }
 
-  /** Callers with the same text share the statement, and so its modes, such as `pluck`. */
+  /**
+   * Returns the prepared statement for this SQL. Callers with the same text share it, and so its modes, such as
+   * `pluck`.
+   */
   get(sql: string): Statement {
     return this.#byKey.get(sql) ?? this.#add(sql, sql);
   }
 
-  /** For a text that is costly to build and hash at every call. @param key stands for one text only. */
+  /** Like `get`, for SQL that is costly to build and hash at every call. @param key must identify exactly one text. */
   byKey(key: string | number, sqlOf: () => string): Statement {
     return this.#byKey.get(key) ?? this.#add(key, sqlOf());
   }

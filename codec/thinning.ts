@@ -10,7 +10,12 @@ export interface Lifetime {
   readonly untilMs: number;
 }
 
-/** 2: it was current at a full hour of the last two days, or at a midnight (UTC) of the last 30. 1: replaced in the last hour. 0: neither. */
+/**
+ * Returns a version's retention priority:
+ * - 2: it was current at a full hour of the last two days, or at a midnight (UTC) of the last 30.
+ * - 1: it was replaced in the last hour.
+ * - 0: neither.
+ */
 export function worthOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2 {
   const ageMs = nowMs - untilMs;
   const periodMs = ageMs <= HOURLY_MS ? HOUR_MS : DAY_MS;
@@ -18,7 +23,10 @@ export function worthOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2
   return ageMs <= HOUR_MS ? 1 : 0;
 }
 
-/** The version to forget first: of the lowest worth, the one that was current for the shortest time. */
+/**
+ * Returns the version to thin out first: among those of the lowest priority, the one that was current for the shortest
+ * time.
+ */
 export function leastWorth<T>(versions: readonly T[], lifetimeOf: (one: T) => Lifetime, nowMs: number): T | undefined {
   let least: { version: T; worth: number; lifeMs: number } | undefined;
   for (const version of versions) {

@@ -1,15 +1,16 @@
-// Spreads work that becomes ready at one moment over event loop turns, so that the process goes on answering.
-// At a tracker, reads that waited for the same ReadIndex round all resume in one turn. Some take 50 ms, and a leader that is silent for
-// 400 ms is replaced. At a gateway, a hundred downloads hash and encrypt, and a member's listing waits for several turns.
+// Spreads work that becomes ready at one moment over event loop iterations, so that the process stays responsive. At a
+// tracker, reads that waited for the same ReadIndex round all resume in one iteration. Some take 50 ms, and a leader
+// that is silent for 400 ms is replaced. At a gateway, a hundred downloads hash and encrypt, and a member's listing
+// waits for several iterations.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 const TURN_MS_MAX = 5;
 
-/** When the work of this turn began, on the clock of performance.now(); null: there was none yet. */
+/** When the current time slice began, by performance.now(); null if this iteration has run no work yet. */
 let beganMs: number | null = null;
 
 /**
- * Runs `work` as soon as the turn has time for it. Nothing may be awaited between the check and the work, since all
+ * Runs `work` as soon as a time slice has time left. Nothing may be awaited between the check and the work, since all
  * other callers check at the same moment.
  */
 export async function timeSliced<R>(work: () => R): Promise<R> {

@@ -33,9 +33,12 @@ const COMPANION_OID = '2.25.618853417';
 const COMPANION_DOMAIN = Buffer.from('mini-torrent companion key v1\0');
 const SPKI_SIZE = 44;
 const SIGNATURE_SIZE = 64;
-/** The value of the extension begins as a DER octet string … */
+/** The DER header of the octet string that is the extension's value. */
 const COMPANION_HEAD = Buffer.of(0x04, SPKI_SIZE + SIGNATURE_SIZE);
-/** … inside another one, after the OID. Searching for these bytes avoids loading a certificate parser. */
+/**
+ * The bytes that precede the companion key: the OID and the headers of two nested octet strings. Searching for these
+ * bytes avoids loading a certificate parser.
+ */
 const COMPANION_MARK = Buffer.concat([
   encodeOid(COMPANION_OID),
   Buffer.of(0x04, COMPANION_HEAD.length + SPKI_SIZE + SIGNATURE_SIZE),
@@ -55,19 +58,19 @@ export interface TlsIdentity {
 /** The role of the other end, from its certificate alone. */
 export type PeerRole = { role: 'tracker'; number: number } | { role: 'daemon'; fingerprint: string };
 
-/** SHA-256 of the public key in SPKI DER form, in lower-case hex. */
+/** Returns the SHA-256 of the public key in SPKI DER form, in lower-case hex. */
 export function fingerprintOf(key: KeyObject): string {
   return createHash('sha256').update(spkiOf(key)).digest('hex');
 }
 
-/** A new cluster key as PEM (PKCS #8). */
+/** Generates a cluster key as PEM (PKCS #8). */
 export function makeClusterKeyPem(): string {
   return generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
 }
 
 /**
- * The private keys of a cluster key file: the first signs, a second one is still accepted (rotation).
- * @throws MtError INVALID_ARGUMENT when it holds none, more than two, or keys of another kind.
+ * Parses the private keys of a cluster key file. The first signs; a second is still accepted during a rotation.
+ * @throws MtError INVALID_ARGUMENT if the file has no key, more than two, or keys that are not Ed25519.
  */
 export function parseClusterKeyPem(pem: string): KeyObject[] {
   const blocks = pem.match(/-----BEGIN PRIVATE KEY-----[^-]+-----END PRIVATE KEY-----/g) ?? [];
@@ -86,7 +89,7 @@ export function parseClusterKeyPem(pem: string): KeyObject[] {
   });
 }
 
-/** A daemon's identity: a key, by default a new one, and a self-signed certificate. */
+/** Creates a daemon's identity: a key, by default a new one, and a self-signed certificate. */
 export async function makeDaemonIdentity(
   nowMs: number,
   privateKey = generateKeyPairSync('ed25519').privateKey,
@@ -103,7 +106,7 @@ export async function makeDaemonIdentity(
 }
 
 /**
- * A tracker's identity: a new key whose certificate the cluster key signs. Made anew at every start.
+ * Creates a tracker's identity: a new key whose certificate the cluster key signs. Called at every start.
  * @param companion the cluster's other private key during a rotation.
  */
 export async function makeTrackerIdentity(
@@ -123,8 +126,9 @@ export async function makeTrackerIdentity(
 }
 
 /**
- * Tells a tracker of this cluster from a daemon. The role comes from the certificate, never from its holder's claims.
- * @param clusterKeys public keys of the cluster that are accepted.
+ * Returns whether a certificate belongs to a tracker of this cluster or to a daemon. The role comes from the
+ * certificate, never from its holder's claims.
+ * @param clusterKeys the cluster's accepted public keys.
  */
 export function roleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[], nowMs: number): PeerRole {
   const number = TRACKER_NAME.exec(leaf.subject)?.[1];
@@ -165,7 +169,7 @@ export function isCurrent(certificate: X509Certificate, nowMs: number): boolean 
   return Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo);
 }
 
-/** DER of `2.25.N`: 2 · 40 + 25, then N in base 128. */
+/** Encodes the OID `2.25.N` as DER: 2 · 40 + 25, then N in base 128. */
 function encodeOid(oid: string): Buffer {
   const digits: number[] = [];
   for (let rest = BigInt(oid.split('.')[2]!); rest > 0n; rest >>= 7n) {
@@ -174,7 +178,7 @@ function encodeOid(oid: string): Buffer {
   return Buffer.of(0x06, digits.length + 1, 105, ...digits);
 }
 
-/** The public key in SPKI DER form. Accepts a private key too. */
+/** Returns the public key in SPKI DER form. Accepts a private key too. */
 function spkiOf(key: KeyObject): Buffer {
   return (key.type === 'private' ? createPublicKey(key) : key).export({ type: 'spki', format: 'der' });
 }
@@ -184,7 +188,7 @@ function vouch(clusterKey: KeyObject, companion: KeyObject): Buffer {
   return Buffer.concat([COMPANION_HEAD, spkiOf(companion), word]);
 }
 
-/** The other live key, if each key has signed the other. */
+/** Returns the cluster's other live key, if each key has signed the other. */
 function companionOf(authority: X509Certificate): KeyObject | null {
   try {
     // The position does not matter, since the authority's signature covers the whole certificate.

@@ -1,4 +1,4 @@
-// The launcher of all three programs, in old syntax so that any Node can parse it and say which version is needed. An
+// The launcher of all three programs, in old syntax so that any Node can parse it and print the required version. An
 // older Node re-executes with the one in node_modules/node, if that exists; stdio, signals and the exit code pass
 // through. The child holds a pipe to this process, so that it also exits after kill -9 of the parent.
 'use strict';
@@ -74,7 +74,7 @@ function reexecute(name) {
   });
 }
 
-/** The Node that this package brings along: its own, or that of the project it is installed in. */
+/** Finds the bundled Node binary, in this package or in the project in which it is installed. */
 function findNode() {
   for (var folder = ROOT; ; folder = path.dirname(folder)) {
     var node = path.join(folder, 'node_modules', 'node', 'bin', 'node');
@@ -84,7 +84,7 @@ function findNode() {
   }
 }
 
-/** In a re-executed child: end as if killed when the process that the user started has been. */
+/** Makes a re-executed child kill itself when its parent exits. */
 function followParent() {
   var fd = process.env[PARENT_PIPE];
   if (fd === undefined) return;

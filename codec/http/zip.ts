@@ -29,31 +29,33 @@ import {
   type ZipEntry,
 } from './zip-records.ts';
 
-/** Links can multiply a tree without end, and nothing is sent while it is measured. */
+/**
+ * The most entries in an archive. Symlinks can multiply a tree without end, and nothing is sent while it is measured.
+ */
 export const ZIP_ENTRIES_MAX = 200_000;
 const MISSING_LISTED_MAX = 50;
 const OUTPUT_BYTES = 256 * 1024;
-/** The small files of a run of entries are fetched together, and are in memory until they are sent. */
+/** The limits of a run of entries, whose small files are fetched together and stay in memory until they are sent. */
 const RUN = { entriesMax: 250, bytesMax: 768 * 1024, fileBytesMax: 256 * 1024 } as const;
-/** About 0.5 ms of work. */
+/** The entries between two checks of the time slice: about 0.5 ms of work. */
 const ENTRIES_PER_TURN_CHECK = 32;
 
 export interface ZipSource {
-  /** It must show one revision. */
+  /** Must be fixed at one revision. */
   readonly tree: FileTree;
   readonly directory: TreeNode;
   /** The name of the archive's one top directory. */
   readonly name: string;
   /** The tree lacks files that it cannot name. */
   readonly isPartial?: boolean | undefined;
-  /** Fetches small files at once. @returns their verified bytes. Those that it leaves out are read from the tree. */
+  /** Fetches several small files in one batch. @returns their verified bytes. Omitted files are read from the tree. */
   readonly prefetch?: (files: readonly FileNode[], signal: AbortSignal) => Promise<ReadonlyMap<FileNode, Uint8Array>>;
 }
 
 /** The files and bundles that are left out, because no holder was online when the archive was measured. */
 export interface Missing {
   readonly count: number;
-  /** The first ones. */
+  /** The first MISSING_LISTED_MAX paths. */
   readonly paths: readonly string[];
   /** No computer has any of them. */
   readonly isGone: boolean;
@@ -65,10 +67,14 @@ export interface Archive extends Servable {
   readonly missing: Missing | null;
 }
 
-/** Decides on the node that a walk meets at this count. */
+/** Reports whether a walk includes a node. `visit` is the node's sequence number in the walk. */
 type Filter = (node: TreeNode, visit: number) => boolean;
 
-/** A range that begins late still reads the files before it, for their CRCs. @throws MtError TOO_LARGE, or as the tree does. */
+/**
+ * Measures a directory, and returns it as a servable archive. Reading a range also reads the files before it, for their
+ * CRCs.
+ * @throws MtError TOO_LARGE, or the tree's errors.
+ */
 export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Archive> {
   const missing = { count: 0, paths: [] as string[], isGone: true, hasUnknown: source.isPartial ?? false };
   // Holders come and go, and every walk must leave out the same nodes.
@@ -130,7 +136,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
   };
 }
 
-/** @returns the CRC of its bytes. */
+/** Sends one entry's header, data and descriptor. @returns the CRC of its bytes. */
 async function sendEntry(
   entry: ZipEntry,
   output: Output,
@@ -156,7 +162,9 @@ async function sendEntry(
   return crc;
 }
 
-/** Passes on the bytes of one range, in large writes. So a failure among the first files comes before anything is sent. */
+/**
+ * Buffers the bytes of one range into large writes, so a failure among the first files occurs before anything is sent.
+ */
 class Output {
   position = 0;
   readonly #first: number;
@@ -236,7 +244,10 @@ function isSmall(node: TreeNode): node is FileNode {
   return node.kind === 'file' && node.size > 0 && node.size <= RUN.fileBytesMax;
 }
 
-/** Direction marks are percent-encoded: a `?` is no valid name on Windows, and could give two files one name. */
+/**
+ * Percent-encodes bidirectional control characters. A `?` in their place is invalid on Windows, and could give two
+ * files one name.
+ */
 function withoutBidi(name: string): string {
   return name.replaceAll(/\p{Cf}/gu, (sign) => (maskBidi(sign) === sign ? sign : encodeURIComponent(sign)));
 }
@@ -246,7 +257,9 @@ function tooMany(): MtError {
   return new MtError('TOO_LARGE', message, 'Download the directories in it one by one.');
 }
 
-/** A symlink into a bundle may be left out of a listing while nobody has that bundle. */
+/**
+ * Returns the error for walks that disagree: a listing may omit a symlink into a bundle while nobody has that bundle.
+ */
 function changed(): MtError {
   return new MtError('NO_SEEDERS', 'A part of this directory is no longer available');
 }

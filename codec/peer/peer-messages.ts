@@ -1,17 +1,17 @@
-// The conversation between two daemons about one file. The one that wants the file opens the connection; the content flows in the other
-// direction.
+// The protocol between two daemons for one file. The daemon that wants the file opens the connection; the content flows
+// in the other direction. TLS 1.3 comes first, so each side knows the other's key.
 //
 //   dialler                                       acceptor
-//     hello {versions, group, file, manifest, ticket, have} ──▶      TLS 1.3 came before: both know the other's key
-//     ◀── hello {versions}, or refused {error} and the end      no other frame before this one
-//     ◀─▶ bitfield, have, getting, want, ping, pong             notifications, both ways
+//     hello {versions, group, file, manifest, ticket, have} ──▶
+//     ◀── hello {versions}, or refused {error} and close      no other frame before this one
+//     ◀─▶ bitfield, have, getting, want, ping, pong           notifications, both ways
 //     ◀── offer, block, withdraw, alive
-//     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
-//     load {is CPU-bound} ──▶                                   asks for longer runs, if the acceptor's hello has `load`
-//     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/content/chunk-signatures.ts
-//     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/tracker/batch.ts)
-//     confirm {number, copies} ──▶   ◀── confirmed {answers}    on such a link too: fresh proof (codec/tracker/proof.ts)
-//     join {link} ──▶   ◀── block                                on another connection: from then on, blocks come there
+//     accept, decline, got, cancel, ticket ──▶                ticket: a renewal, before the old one expires
+//     load {is CPU-bound} ──▶                                 requests longer runs, if the welcome has `load`
+//     describe, parts ──▶   ◀── outline, block                delta transfer (codec/content/chunk-signatures.ts)
+//     batch {number, ticket, hashes, wanted} ──▶              on a small-files connection (codec/tracker/batch.ts)
+//     confirm {number, copies} ──▶   ◀── confirmed {results}  there too: fresh proof (codec/tracker/proof.ts)
+//     join {link} ──▶   ◀── block                             on a parallel stream, which then carries blocks
 //
 // A block frame carries raw bytes behind a fixed header, never copied into an encoder:
 //
@@ -21,7 +21,8 @@
 //   └────────────┴─────────────┴─────────────┴───────────────────────────┘
 //
 // A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that notifications can interleave.
-// If the hello has `runs`, one frame may also hold a whole piece, and `offer`, `accept` and `got` may end with a number of pieces.
+// If the hello has `runs`, one frame may also hold a whole piece, and `offer`, `accept` and `got` may end with a number
+// of pieces.
 import * as v from 'valibot';
 import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
 import { SIGNATURES_SIZE_MAX } from '../content/chunk-signatures.ts';
@@ -48,11 +49,12 @@ const bitfieldBytes = v.pipe(
   v.check((bytes) => bytes.length <= PIECE_COUNT_MAX / 8, 'a bitfield'),
 );
 /**
- * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
- * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
- * and this file is not to be offered. `ranges`: the link only sends `parts`, and does not replace the dialler's other link for this
- * file. `runs`: the dialler takes runs of pieces; with `ranges`, it takes a range that begins its piece in one frame.
- * Release 0.1.0 accepts none of these.
+ * The dialler's hello: the wanted content and its ticket. Release 0.1.0 accepts none of the optional fields:
+ * - `have`: the dialler's bitfield, so that content can follow the welcome at once.
+ * - `link`: the number by which parallel streams join.
+ * - `small_files`: the connection is for the group's small files, and this file is not to be offered.
+ * - `ranges`: the connection only sends `parts`, and does not replace the dialler's other connection for this file.
+ * - `runs`: the dialler accepts runs of pieces; with `ranges`, it accepts a range that begins its piece in one frame.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -70,8 +72,8 @@ export const wantHelloSchema = v.strictObject({
   ranges: v.optional(v.boolean()),
 });
 /**
- * The first frame of a reversed connection (codec/tracker/tracker-rpc.ts, call_peer): the call that it answers, and whether it
- * is relayed. From then on the requester acts as the dialler, and sends the hello.
+ * The first frame of a reversed connection (codec/tracker/tracker-rpc.ts, call_peer): the id of the request, and
+ * whether the connection is relayed. From then on the requester acts as the dialler, and sends the hello.
  */
 export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
 /**
@@ -83,17 +85,17 @@ export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
   describes: v.optional(v.boolean()),
   batches: v.optional(v.boolean()),
-  /** It knows `confirm`. */
+  /** The acceptor supports `confirm`. */
   confirms: v.optional(v.boolean()),
-  /** It knows the hello's `ranges`, and answers `parts` for pieces of any size. */
+  /** The acceptor supports the hello's `ranges`, and serves `parts` for pieces of any size. */
   ranges: v.optional(v.boolean()),
-  /** It knows the frame `load`. */
+  /** The acceptor supports the frame `load`. */
   load: v.optional(v.boolean()),
   link: v.optional(countSchema),
   modified_at: v.optional(countSchema),
   executable: v.optional(v.boolean()),
 });
-/** The first frame of a parallel stream, which joins an existing link. */
+/** The first frame of a parallel stream, which joins an existing connection. */
 export const joinSchema = v.strictObject({ link: countSchema });
 export type WantHello = v.InferOutput<typeof wantHelloSchema>;
 export type Welcome = v.InferOutput<typeof welcomeSchema>;
@@ -106,7 +108,7 @@ const signaturesSchema = v.pipe(
 );
 /** The most byte ranges of one piece; they fit the largest payload. */
 const PARTS_MAX = 512;
-/** Offset in the piece, and bytes. */
+/** A byte range of a piece: offset and length. */
 const part = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
 const BATCH_HASHES_BYTES_MAX = BATCH_ITEMS_MAX * HASH_SIZE;
 const batchHashes = v.pipe(
@@ -188,8 +190,8 @@ export const BLOCK_FRAME_HEADER_SIZE = FRAME_PRELUDE_SIZE + 'block'.length + 4 +
 export const BLOCK_HEADER_SIZE = 8;
 
 /**
- * The largest payload of a frame type from that side; undefined if that side may not send it. Only a hello may come
- * first.
+ * Returns the payload limit of a frame type from that side; undefined if that side may not send it. Only handshake
+ * frames may come first.
  */
 export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', helloSeen: boolean): number | undefined {
   if (!helloSeen) {
@@ -234,7 +236,7 @@ export function decodePeerFrame<T extends PeerFrameType>(
   return decodeCbor(payload, payloads[type], type) as v.InferOutput<(typeof payloads)[T]>;
 }
 
-/** A fast equivalent of the type's schema. What it rejects is passed to the schema. */
+/** Validates a payload, as a fast equivalent of its schema. A rejected payload is passed to the schema. */
 function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean {
   switch (type) {
     case 'have':
@@ -255,7 +257,7 @@ function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean
   }
 }
 
-/** Whether it has this many items, or one more that is the count of a run. */
+/** Reports whether the payload has `length` items, optionally followed by a run's piece count. */
 function hasLength(payload: readonly Plain[], length: number): boolean {
   const count = payload.length === length ? 1 : payload[length];
   return payload.length <= length + 1 && typeof count === 'number' && count >= 1 && count <= RUN_PIECES_MAX;
@@ -286,17 +288,17 @@ export function encodeJoin(join: v.InferOutput<typeof joinSchema>): Buffer {
   return encodeFrame('join', encodeCbor(join));
 }
 
-/** @throws MtError PROTOCOL. */
+/** Decodes a `join` frame. @throws MtError PROTOCOL */
 export function decodeJoin(payload: Uint8Array): v.InferOutput<typeof joinSchema> {
   return decodeCbor(payload, lenient(joinSchema), 'join');
 }
 
-/** @throws MtError PROTOCOL. */
+/** Decodes a `called` frame. @throws MtError PROTOCOL */
 export function decodeCalled(payload: Uint8Array): v.InferOutput<typeof calledSchema> {
   return decodeCbor(payload, lenient(calledSchema), 'called');
 }
 
-/** @throws MtError PROTOCOL. */
+/** Decodes either side's hello. @throws MtError PROTOCOL */
 export function decodePeerHello<S extends typeof wantHelloSchema | typeof welcomeSchema>(
   payload: Uint8Array,
   schema: S,
@@ -320,8 +322,8 @@ export function writeBlockFrameHeader(
 }
 
 /**
- * Reads piece and offset of a block frame and checks what needs no knowledge of the file.
- * @param payloadSize as the frame header says.
+ * Reads a block frame's piece and offset, and checks what needs no knowledge of the file.
+ * @param payloadSize from the frame header.
  * @throws MtError PROTOCOL
  */
 export function readBlockHeader(

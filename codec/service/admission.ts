@@ -1,5 +1,5 @@
 // Admission control for both daemons' servers. It limits connections in total, per address, and from strangers, which
-// have not authenticated yet. It only counts connections by name, and says which one to close.
+// have not authenticated yet. It only counts connections by name, and decides which to close.
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 
@@ -90,8 +90,8 @@ function add(counts: Map<string, number>, key: string, change: 1 | -1): void {
 }
 
 /**
- * The address range of one owner: an IPv4 address, or the first address of an IPv6 /64 (RFC 4291 §2.5.1), within which
- * a host chooses freely.
+ * Returns the key under which an address is counted: an IPv4 address itself, or an IPv6 address's /64 (RFC 4291
+ * §2.5.1), within which a host chooses freely.
  */
 export function addressGroup(remote: string): string {
   const address = remote.replace(/^::ffff:(?=\d+\.)/i, '');
@@ -110,7 +110,7 @@ export function addressGroup(remote: string): string {
 }
 
 /**
- * `--max-connections` and `--max-connections-per-address` over the program's own limits.
+ * Applies `--max-connections` and `--max-connections-per-address` to the program's default limits.
  * @throws MtError INVALID_ARGUMENT
  */
 export function readConnectionLimits(

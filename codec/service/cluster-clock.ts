@@ -9,21 +9,21 @@ const UPTIME_STEP_MS = 1_000;
 export class ClusterClock {
   #heard: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 
-  /** @param trackerMs Unix ms at the tracker when it answered. Older trackers omit it. */
+  /** Records a tracker's time. @param trackerMs Unix ms at the tracker when it responded. Older trackers omit it. */
   heard(trackerMs: number | undefined): void {
     if (trackerMs !== undefined)
       this.#heard = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
   }
 
   /**
-   * A lower bound on the current Unix ms, for irreversible decisions: one fast clock, here or at the trackers, cannot
-   * advance it. 0 until a tracker has reported.
+   * Returns a lower bound on the current Unix ms, for irreversible decisions: one fast clock, here or at the trackers,
+   * cannot advance it. Returns 0 until a tracker has reported.
    */
   surelyMs(): number {
     return this.#heard ? Math.min(Date.now(), this.nowMs()) : 0;
   }
 
-  /** Unix ms. Falls back to the local wall clock until a tracker has reported. */
+  /** Returns the trackers' time in Unix ms, or the local wall clock until a tracker has reported. */
   nowMs(): number {
     if (!this.#heard) return Date.now();
     const { trackerMs, atMs, uptimeMs } = this.#heard;

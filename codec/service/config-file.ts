@@ -20,7 +20,8 @@ export interface ConfigFile {
 }
 
 /**
- * The file that --config names, else the environment (MT_PEERD_CONFIG), else <program>.toml in the configuration directory, if it is there.
+ * Reads the file named by --config or else by the environment (MT_PEERD_CONFIG). The default is <program>.toml in the
+ * configuration directory, which may be missing.
  * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT with line and key.
  */
 export function readConfigFile(
@@ -38,7 +39,8 @@ export function readConfigFile(
 }
 
 /**
- * Between double quotes, TOML reads the `\t` and `\f` of D:\team\files as a tab and a form feed, and `C:\x64` as `C:d`.
+ * Rejects a Windows path that TOML's escapes have mangled. Between double quotes, TOML reads the `\t` and `\f` of
+ * D:\team\files as a tab and a form feed, and `C:\x64` as `C:d`.
  * @throws MtError INVALID_ARGUMENT
  */
 export function requireUnescapedPath(text: string, where: string): void {
@@ -50,7 +52,7 @@ export function requireUnescapedPath(text: string, where: string): void {
   );
 }
 
-/** `MT_PEERD_DATA_DIR` of mt-peerd's --data-dir. */
+/** Returns an option's environment variable: `MT_PEERD_DATA_DIR` for mt-peerd's --data-dir. */
 export function environmentName(program: string, option: string): string {
   return `${program}-${option}`.toUpperCase().replaceAll('-', '_');
 }

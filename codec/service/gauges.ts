@@ -1,5 +1,5 @@
-// A private Prometheus registry with the state of the process: event-loop delay, memory, open files, garbage collection. prom-client is
-// loaded only when metrics are asked for.
+// A private Prometheus registry with the state of the process: event-loop delay, memory, open files, garbage
+// collection. prom-client is loaded only when metrics are enabled.
 import type { Gauge, Registry } from 'prom-client';
 
 /** Called at each scrape. With null the metric has no sample. */
@@ -11,11 +11,11 @@ export interface Histogram {
 
 export interface Metrics {
   readonly registry: Registry;
-  /** A name that ends in `_total` makes a counter, as Prometheus' conventions have it. */
+  /** Registers a gauge, or a counter if the name ends in `_total`, as in Prometheus' conventions. */
   gauge(name: string, help: string, read: Read<number>): void;
   /** As `gauge`, with one sample for each value of the label. */
   gaugeBy(label: string, name: string, help: string, read: Read<Readonly<Record<string, number>>>): void;
-  /** @param buckets upper bounds in seconds. */
+  /** Registers a histogram. @param buckets upper bounds in seconds. */
   histogram(name: string, help: string, buckets: readonly number[]): Histogram;
 }
 

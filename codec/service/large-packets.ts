@@ -1,6 +1,6 @@
 // Detects an MTU black hole. Some VPNs and routers silently drop large packets, so a connection opens and then stalls.
-// To tell that from an unresponsive program, it retries with a small TLS ClientHello: 220 bytes with classic key shares
-// only, instead of about 1,450.
+// To distinguish that from an unresponsive program, it retries with a small TLS ClientHello: 220 bytes with classic key
+// shares only, instead of about 1,450.
 
 import { connect } from 'node:tls';
 import { withCause } from '../causes/causes.ts';
@@ -12,7 +12,7 @@ const ANSWER_MS_MAX = 2_000;
 
 export { LARGE_LOST, LARGE_LOST_ADVICE };
 
-/** Whether the address answers when all packets are small. Called after an ordinary handshake has failed. */
+/** Reports whether a handshake succeeds when all packets are small. Called after an ordinary handshake has failed. */
 export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_MS_MAX): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, minVersion: 'TLSv1.3', ecdhCurve: 'X25519', rejectUnauthorized: false });
@@ -28,7 +28,10 @@ export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_
   });
 }
 
-/** @returns a more specific error than `error` for a connection that opened and then stalled. */
+/**
+ * Probes for an MTU black hole after a connection has opened and then stalled.
+ * @returns that diagnosis, or else `error`.
+ */
 export async function explainSilence(at: Address, error: MtError): Promise<MtError> {
   if (!(await answersSmallPackets(at))) return error;
   return new MtError(

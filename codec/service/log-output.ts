@@ -1,5 +1,5 @@
-// Writes a daemon's log without ever blocking or crashing it for long. If the disk is full, the pipe is closed or its
-// reader stalls, lines are dropped after a short wait. The next line that is written says how many.
+// Writes a daemon's log without crashing the daemon or blocking it for long. If the disk is full, the pipe is closed or
+// its reader stalls, lines are dropped after a short wait. The next successful write reports how many.
 import { constants, fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { openAgain } from '../system/files/open-files.ts';
@@ -12,7 +12,7 @@ const WARN = 40;
 
 const neverWoken = new Int32Array(new SharedArrayBuffer(4));
 
-/** What pino writes to. */
+/** The destination stream for pino. */
 export class LogOutput {
   readonly #fd: number;
   readonly #base: Readonly<Record<string, unknown>>;
@@ -67,9 +67,9 @@ export class LogOutput {
 }
 
 /**
- * A non-blocking descriptor for stderr, since a stalled pipe or a terminal after Ctrl-S would block the whole program.
- * It is reopened because the inherited descriptor's flags may be shared with other programs. Falls back to stderr
- * itself for a socket, another user's pipe, or another system.
+ * Opens a non-blocking descriptor for stderr, since a stalled pipe or a terminal after Ctrl-S would block the whole
+ * program. It reopens stderr because the inherited descriptor's flags may be shared with other programs. Falls back to
+ * stderr itself for a socket, another user's pipe, or another system.
  */
 export function openStderr(): number {
   const { fd } = process.stderr;

@@ -14,8 +14,9 @@ interface Entry {
 }
 
 /**
- * @param line as pino writes it: one JSON document and a newline
- * @param known fields of every line, which need no repeating
+ * Converts a JSON log line to text.
+ * @param line as pino writes it: one JSON document and a newline.
+ * @param known the fields of every line, which are omitted.
  */
 export function readableLine(line: string, known: Readonly<Record<string, unknown>>, isColoured: boolean): string {
   const { level, time, msg = '', err, ...fields } = JSON.parse(line) as Entry;
@@ -37,7 +38,7 @@ function escapeForTerminal(text: string): string {
   return maskBidi(text.toWellFormed().replaceAll(CONTROL, '?'));
 }
 
-/** Local time, such as 19:40:07. */
+/** Formats the local time, such as 19:40:07. */
 function clock(unixMs: number): string {
   const date = new Date(unixMs);
   return [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, '0')).join(':');

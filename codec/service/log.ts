@@ -8,7 +8,7 @@ import { readableLine } from './log-text.ts';
 export const LOG_LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** @throws MtError USAGE */
+/** Parses the value of --log-level. @throws MtError USAGE */
 export function parseLogLevel(text: string): LogLevel {
   const level = LOG_LEVELS.find((known) => known === text);
   if (level) return level;

@@ -7,15 +7,15 @@ import { MtError } from '../errors.ts';
 
 const HOST = '127.0.0.1';
 const PORT_MAX = 65_535;
-/** A scraper or two, and a person. */
+/** Enough for a scraper or two, and a person. */
 const CONNECTIONS_MAX = 16;
 const REQUEST_MS_MAX = 5_000;
 
 export interface MonitorOptions {
-  /** 0: any free one. */
+  /** 0 for any free port. */
   readonly port: number;
   readonly registry: Registry;
-  /** Null when it can serve, else why not. */
+  /** Returns why the program cannot serve, or null if it is ready. */
   readonly whyNotReady: () => string | null;
 }
 
@@ -24,7 +24,7 @@ export interface Monitor {
   close(): Promise<void>;
 }
 
-/** @throws MtError ADDRESS_IN_USE, PERMISSION */
+/** Starts the monitoring server on loopback. @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   // Imported lazily, because the module also loads WebSocket and all of undici (4 MB).
   const { createServer } = await import('node:http');
@@ -46,7 +46,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   };
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses a port option, in which 0 is allowed. @throws MtError INVALID_ARGUMENT */
 export function parsePort(name: string, text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= PORT_MAX) return Number(text);
   throw new MtError('INVALID_ARGUMENT', `${name} takes a port from 0 to ${PORT_MAX}`, '0 means any free port.');

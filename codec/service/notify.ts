@@ -1,5 +1,5 @@
-// Tells systemd the state of a Type=notify service (NOTIFY_SOCKET; see sd_notify(3)). Node has no datagram Unix sockets, so systemd's
-// own small program sends the line. It waits until systemd has read it, and the unit needs NotifyAccess=all.
+// Reports the state of a Type=notify service to systemd (NOTIFY_SOCKET; see sd_notify(3)). Node has no datagram Unix
+// sockets, so systemd-notify sends the line. It waits until systemd has read it, and the unit needs NotifyAccess=all.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -9,7 +9,10 @@ import { systemProgram } from '../system/base/tools.ts';
 const NOTIFY_MS_MAX = 5_000;
 const run = promisify(execFile);
 
-/** @param state lines such as READY=1, STOPPING=1, STATUS=…; nothing happens without systemd, and a failure is only logged. */
+/**
+ * Sends state lines to systemd. Does nothing without systemd, and only logs a failure.
+ * @param state such as READY=1, STOPPING=1, STATUS=…
+ */
 export async function notifySystemd(log: Logger, ...state: string[]): Promise<void> {
   if (!process.env.NOTIFY_SOCKET) return;
   try {

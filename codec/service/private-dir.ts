@@ -23,7 +23,7 @@ export function holdPrivateDir(
   return lock && (() => lock[Symbol.dispose]());
 }
 
-/** The first use of SQLite in a daemon, which loads its addon. */
+/** Opens the lock's database. This is a daemon's first use of SQLite, and so loads the addon. */
 function openLock(path: string): Database.Database {
   try {
     return new Database(path, { timeout: 0 });

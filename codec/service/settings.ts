@@ -21,7 +21,7 @@ export interface OptionSpec {
   readonly positional?: true;
 }
 export type OptionTable = Readonly<Record<string, OptionSpec>>;
-/** The table's flags for `parseArgs`, with --config and --print-config. */
+/** Returns the table's flags for `parseArgs`, with --config and --print-config. */
 export function flagsOf(table: OptionTable) {
   const flags = Object.entries(table)
     .filter(([, { positional }]) => !positional)
@@ -62,7 +62,7 @@ export class Settings<Name extends string = string> {
     return this.#settings.get(name)?.text;
   }
 
-  /** @returns null if the option is not set. */
+  /** Parses an option's value. @returns null if the option is not set. */
   read<T>(name: Name, parse: (option: string, text: string) => T): T | null {
     const text = this.get(name);
     return text === undefined ? null : parse(`--${name}`, text);

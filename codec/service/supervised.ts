@@ -14,7 +14,10 @@ export function tellSupervisor(report: Report): void {
 
 let answers: Interface | undefined;
 
-/** Call it only after the previous question has its answer. @throws MtError as the supervisor has failed. */
+/**
+ * Sends a request to this program's supervisor, and returns the result. Only one request may be outstanding.
+ * @throws MtError the supervisor's error.
+ */
 export async function askOwnSupervisor<Q extends keyof Questions>(question: Q): Promise<Questions[Q]> {
   answers ??= createInterface({ input: process.stdin });
   tellSupervisor({ question });
@@ -23,7 +26,7 @@ export async function askOwnSupervisor<Q extends keyof Questions>(question: Q): 
   return answer.result;
 }
 
-/** Calls `stop` when the supervisor asks for it, or has died. */
+/** Calls `stop` when the supervisor requests a stop, or has died. */
 export function onSupervisorGone(stop: () => void): void {
   if (IS_SUPERVISED) process.stdin.on('error', stop).on('end', stop).resume();
 }

@@ -5,7 +5,7 @@ import { upTo } from '../maps.ts';
 
 export interface BucketSize {
   readonly perSecond: number;
-  /** The most tokens that it holds. */
+  /** The bucket's capacity. */
   readonly burst: number;
 }
 
@@ -15,7 +15,7 @@ export class TokenBucket {
   #tokens: number;
   #atMs: number;
 
-  /** @param tokens at the start; by default it is full. */
+  /** @param tokens the initial count; by default the bucket is full. */
   constructor(size: BucketSize, nowMs: number, tokens = size.burst) {
     this.#size = size;
     this.#tokens = tokens;
@@ -29,7 +29,7 @@ export class TokenBucket {
     return this.#tokens;
   }
 
-  /** The time until it holds this many tokens; 0 if it does. */
+  /** Returns the time until the bucket holds this many tokens; 0 if it already does. */
   waitMs(tokens: number, nowMs: number): number {
     return (Math.max(0, tokens - this.tokensAt(nowMs)) * 1000) / this.#size.perSecond;
   }

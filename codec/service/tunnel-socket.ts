@@ -18,7 +18,11 @@ const HEADER_SIZE = 48;
 
 const heldDirectories = new Map<string, string>();
 
-/** The caller holds the tracker's lock, so an existing socket is a dead tracker's. @throws the system's error. */
+/**
+ * Listens on the tunnel socket, replacing an existing one: the caller holds the tracker's lock, so that socket is
+ * stale.
+ * @throws the system's error.
+ */
 export async function listenForTunnel(server: Server, directory: string): Promise<void> {
   makePrivateDirectory(directory);
   rmSync(join(directory, NAME), { force: true });
@@ -27,7 +31,10 @@ export async function listenForTunnel(server: Server, directory: string): Promis
   if (pipe) notePipe(join(directory, NAME), pipe);
 }
 
-/** @throws the system's error if the tracker is down, or offers no tunnel. */
+/**
+ * Connects to the tunnel socket, and sends the visitor's address.
+ * @throws the system's error if the tracker is down, or offers no tunnel.
+ */
 export async function connectToTunnel(directory: string, visitor: string): Promise<Socket> {
   const socket = connect(HAS_PIPES ? readPipe(join(directory, NAME)).name : pathIn(directory));
   await once(socket, 'connect');
@@ -35,14 +42,14 @@ export async function connectToTunnel(directory: string, visitor: string): Promi
   return socket;
 }
 
-/** @throws MtError CLOSED, PROTOCOL */
+/** Reads the visitor's IP address from the start of a connection. @throws MtError CLOSED, PROTOCOL */
 export async function readVisitor(socket: Socket): Promise<string> {
   const visitor = (await readExactly(socket, HEADER_SIZE)).toString('latin1').trimEnd();
   if (isIP(visitor) === 0) throw new MtError('PROTOCOL', "expected a visitor's IP address");
   return visitor;
 }
 
-/** Through a directory handle where possible, since a socket's path has at most 107 bytes. */
+/** Returns the socket's path, through a directory handle where possible, since the path is limited to 107 bytes. */
 function pathIn(directory: string): string {
   const hold = (): string => rootOf(openSync(directory, AS_PLACE), directory);
   return join(CAN_HOLD ? getOrInsert(heldDirectories, directory, hold) : directory, NAME);

@@ -3,12 +3,15 @@
 
 const BIDI_CONTROL = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-/** For text that is only displayed. */
+/** Replaces bidirectional control characters with `?`, for text that is only displayed. */
 export function maskBidi(text: string): string {
   return text.replaceAll(BIDI_CONTROL, '?');
 }
 
-/** For a name that will be typed again: `\u202e`. No name in a group has a backslash, so it cannot be mistaken. */
+/**
+ * Escapes bidirectional control characters, as in `\u202e`, for a name that will be typed again. No name in a group has
+ * a backslash, so this is unambiguous.
+ */
 export function escapeBidi(name: string): string {
   return name.replaceAll(BIDI_CONTROL, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

@@ -1,11 +1,12 @@
 // Turns a display name into the name of a new directory.
 
-/** Leaves room for a suffix below the 255 bytes that disks allow. */
+/** Leaves space for a suffix within the 255 bytes that disks allow. */
 const NAME_BYTES_MAX = 200;
 
 /**
- * A name that every system accepts, and that is not hidden: a directory named `.git` could run commands.
- * @param taken the names beside it. One that differs only in case or normalisation counts as the same.
+ * Returns an unused directory name that every system accepts, and that is not hidden: a directory named `.git` could
+ * run commands.
+ * @param taken the sibling names, compared regardless of case and normalisation.
  */
 export function directoryName(wanted: string, taken: readonly string[]): string {
   const fold = (name: string): string => name.normalize().toUpperCase().toLowerCase();

@@ -19,12 +19,17 @@ export function displayNameProblem(name: string): string | null {
   return name === tidyDisplayName(name) ? null : 'A name must be in NFC, with single spaces and none at its ends';
 }
 
-/** A name as it is stored. Phones append a space to a completed word, and macOS pastes decomposed accents. */
+/**
+ * Normalises a typed name for storage. Phones append a space to a completed word, and macOS pastes decomposed accents.
+ */
 export function tidyDisplayName(typed: string): string {
   return typed.normalize('NFC').replace(/ +/g, ' ').trim();
 }
 
-/** "Anna Müller (anna)". Anybody can take any name, so the id is shown wherever access is given or audited. */
+/**
+ * Formats a name with its id: "Anna Müller (anna)". Anybody can take any name, so the id is shown wherever access is
+ * given or audited.
+ */
 export function nameWithId(id: string, name: string | null | undefined): string {
   return name && name !== id ? `${name} (${id})` : id;
 }

@@ -6,18 +6,23 @@ const LENGTH_MIN = 8;
 const RUNS = ['01234567890123456789', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfghjklzxcvbnm'];
 const REPETITION = /^(.{1,4})\1+$/su;
 
-/** One of the page's files, in no bundle, so that only somebody who chooses a password loads it. */
+/**
+ * The list of common passwords. It is a separate file of the page, so that it is loaded only to check a new password.
+ */
 export const COMMON_PASSWORDS_FILE = 'common-passwords.txt';
 
-/** The content of that file: a line of credit, then each password that is long enough, in lower case, on a line of its own. */
+/**
+ * Builds COMMON_PASSWORDS_FILE: a line of credit, then each password that is long enough, in lower case, one per line.
+ */
 export function commonPasswordsText(credit: string, passwords: readonly string[]): string {
   return `${[credit, ...passwords.filter((password) => !isShort(password)).map(folded)].join('\n')}\n`;
 }
 
 /**
+ * Checks that a new password is not short, common or the user's name.
  * @param userId the account's name, if it is known.
- * @param readCommon gives the content of COMMON_PASSWORDS_FILE.
- * @returns the refusal, or null for a password that may be set.
+ * @param readCommon returns the content of COMMON_PASSWORDS_FILE.
+ * @returns the error, or null for an acceptable password.
  */
 export async function checkNewPassword(
   password: string,
@@ -38,12 +43,12 @@ export async function checkNewPassword(
   return forms.some(isCommon) ? refusal('This password is too common, and would be guessed') : null;
 }
 
-/** The one that an operator has drawn is known to that operator. */
+/** Returns the error for keeping a generated password, which the operator also knows. */
 export function unchangedPassword(): MtError {
   return refusal('This is the password that you were given');
 }
 
-/** Counts code points, and a letter with its accent as one. */
+/** Reports whether the password has too few code points. A letter with its accent counts as one. */
 function isShort(password: string): boolean {
   return [...password.normalize('NFC')].length < LENGTH_MIN;
 }

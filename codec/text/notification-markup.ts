@@ -5,7 +5,7 @@ export function escapeForNotification(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }
 
-/** notify-send first expands C escapes, such as `\074` for "<". */
+/** Escapes markup and also backslashes, since notify-send first expands C escapes, such as `\074` for "<". */
 export function escapeForNotifySend(text: string): string {
   return escapeForNotification(text).replaceAll('\\', '\\\\');
 }

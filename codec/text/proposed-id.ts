@@ -1,6 +1,6 @@
 // Proposes a group's id from its name: "Human Resources" becomes `human-resources`.
 
-/** Leaves room for a number within an id's 64 characters. */
+/** Leaves space for a number within an id's 64 characters. */
 const STEM_LENGTH_MAX = 56;
 /** Latin letters that Unicode does not decompose. */
 const LETTERS: Readonly<Record<string, string>> = {
@@ -15,7 +15,7 @@ const LETTERS: Readonly<Record<string, string>> = {
   ı: 'i',
 };
 
-/** A name in another script gives `group`. @param taken the ids that exist. */
+/** Returns an unused id for a name. A name in a non-Latin script gives `group`. @param taken the existing ids. */
 export function proposedId(name: string, taken: readonly string[]): string {
   if (name.trim() === '') return '';
   const letters = [...name.normalize('NFKD').toLowerCase()].map((letter) => LETTERS[letter] ?? letter).join('');

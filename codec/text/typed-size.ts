@@ -16,8 +16,8 @@ const BARE_BYTES_MIN = 10_000;
 const COUNT_MAX = 999_999_999;
 
 /**
- * Bytes, rounded up: only 0 is 0, which means "no limit" at many places.
- * @param name of the option that it was typed for.
+ * Parses a size in bytes. It rounds up, so that only 0 gives 0, which often means "no limit".
+ * @param name the option's name, for messages.
  * @throws MtError INVALID_ARGUMENT
  */
 export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr): number {
@@ -25,7 +25,7 @@ export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr
 }
 
 /**
- * As `parseSize`, for the room that files get. A small number without a unit, other than 0, is a forgotten unit.
+ * Parses a disk quota like `parseSize`, but rejects a small non-zero number whose unit was probably forgotten.
  * @throws MtError INVALID_ARGUMENT
  */
 export function parseRoom(name: string, typed: string, bareBytesMin = BARE_BYTES_MIN): number {
@@ -35,7 +35,10 @@ export function parseRoom(name: string, typed: string, bareBytesMin = BARE_BYTES
   throw new MtError('INVALID_ARGUMENT', `${name} ${printable(plain(typed))} would be only ${bytes} bytes`, advice);
 }
 
-/** A whole number. It has no decimals, so `10.000` and `10,000` are both ten thousand. @throws MtError INVALID_ARGUMENT */
+/**
+ * Parses a whole number. It has no decimals, so `10.000` and `10,000` are both ten thousand.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function parseCount(name: string, typed: string, { min = 1, max = COUNT_MAX } = {}): number {
   const text = plain(typed);
   const count = numberOf(/^[1-9]\d{0,2}[.,]\d{3}$/.test(text) ? text.replace(/[.,]/, '') : text);
@@ -43,7 +46,7 @@ export function parseCount(name: string, typed: string, { min = 1, max = COUNT_M
   throw new MtError('INVALID_ARGUMENT', `${name} takes a whole number from ${min} to ${max}, not "${printable(text)}"`);
 }
 
-/** Milliseconds, at least one, from days with any fraction. @throws MtError INVALID_ARGUMENT */
+/** Parses a possibly fractional number of days into milliseconds, at least 1. @throws MtError INVALID_ARGUMENT */
 export function parseDays(name: string, typed: string, msMax: number): number {
   const text = plain(typed);
   const ms = AMBIGUOUS_NUMBER.test(text) ? Number.NaN : Math.round(numberOf(text) * DAY_MS);
@@ -51,12 +54,14 @@ export function parseDays(name: string, typed: string, msMax: number): number {
   throw new MtError('INVALID_ARGUMENT', `${name} takes a number up to ${msMax / DAY_MS}, not "${printable(text)}"`);
 }
 
-/** Bytes a second, as `parseSize`; 0 is no limit. */
+/** Parses a rate in bytes per second, like `parseSize`; 0 is no limit. */
 export function parseRate(name: string, typed: string, warn: Warn = warnOnStderr): number {
   return meansNoLimit(typed) ? 0 : warnIfSmall(name, typed, parse({ name, typed, isRate: true }, warn), warn);
 }
 
-/** As `parseSize`. A cache that is too small only makes reading slower, so a forgotten unit gets a warning. */
+/**
+ * Parses a cache size like `parseSize`. A small cache only makes reading slower, so a forgotten unit is only a warning.
+ */
 export function parseCacheSize(name: string, typed: string, warn: Warn = warnOnStderr): number {
   return warnIfSmall(name, typed, parseSize(name, typed, warn), warn);
 }
@@ -126,7 +131,7 @@ function plain(typed: string): string {
   return typed.trim().replaceAll(/\s/g, ' ');
 }
 
-/** With a decimal point or comma, and separators between thousands; NaN when it is no number. */
+/** Parses a number with a decimal point or comma, and thousands separators. Returns NaN for other text. */
 function numberOf(text: string): number {
   if (/^\d*[.,]?\d+$/.test(text)) return Number(text.replace(',', '.'));
   const [, whole, , fraction = '0'] = /^(\d{1,3}([.,_'’ ])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](\d+))?$/.exec(text) ?? [];

@@ -20,12 +20,15 @@ const CODE_POINT_MAX = 0x10ffff;
 
 export const LINE_BREAK = /\r\n|\r|\n/;
 
-/** The text without its byte order mark. */
+/** Decodes text in its detected encoding, without the byte order mark. */
 export function decodeText(bytes: Buffer): string {
   return withoutMark(decodeUnits(bytes, encodingOf(bytes)));
 }
 
-/** A password from stdin, without one trailing newline. Nobody sees the result, so a guess of the code page is reported. */
+/**
+ * Decodes a password from stdin, without one trailing newline. Nobody sees the result, so it warns if it has to guess
+ * the code page.
+ */
 export function decodePassword(bytes: Buffer): string {
   if (encodingOf(bytes).width === 1 && !isUtf8(bytes)) {
     warnOnStderr('The text on stdin is neither UTF-8 nor UTF-16, and was read as Windows-1252.');
@@ -33,7 +36,10 @@ export function decodePassword(bytes: Buffer): string {
   return decodeText(bytes).replace(/\r?\n$/, '');
 }
 
-/** The lines of a stream, each as soon as it is complete. Each may begin with a byte order mark, as after `cat a b`. */
+/**
+ * Yields a stream's lines, each as soon as it is complete. Any line may begin with a byte order mark, as after `cat a
+ * b`.
+ */
 export async function* decodeLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let encoding: Encoding | null = null;
   let undecoded: Buffer = Buffer.alloc(0);
@@ -69,7 +75,7 @@ function encodingOf(bytes: Buffer): Encoding {
   return { width: 1, isBigEndian: false };
 }
 
-/** An incomplete code unit at the end is dropped. */
+/** Decodes bytes in a known encoding. An incomplete code unit at the end is dropped. */
 function decodeUnits(bytes: Buffer, { width, isBigEndian }: Encoding): string {
   if (width === 1) {
     if (isUtf8(bytes)) return bytes.toString('utf8');

@@ -2,7 +2,6 @@
 
 export type Warn = (sentence: string) => void;
 
-/** Begins the line. */
 export const WARNING_PREFIX = 'Warning: ';
 
 export function warnOnStderr(sentence: string): void {

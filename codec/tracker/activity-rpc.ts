@@ -15,7 +15,7 @@ const activitySchema = v.strictObject({
   key: eventKeySchema,
   /** A rename is one `published` row, which has the old path here. */
   renamed_from: v.nullable(pathTextSchema),
-  /** Where the entry is now. null: it is deleted, or the event is about none. */
+  /** The entry's current path; null if it is deleted, or the event has no entry. */
   present_path: v.nullable(pathTextSchema),
   is_directory: v.boolean(),
 });
@@ -23,7 +23,7 @@ export type Activity = v.InferOutput<typeof activitySchema>;
 
 export const activityQueryEntries = {
   group_id: idSchema,
-  /** Only events between these two. */
+  /** Only events between `before` and `after` are listed. */
   before: v.nullable(eventKeySchema),
   after: v.nullable(eventKeySchema),
   user_id: v.nullable(idSchema),
@@ -39,7 +39,7 @@ export const activityPageSchema = v.strictObject({
   next: v.nullable(eventKeySchema),
   /** The group's latest event, as `after` for a poll. */
   newest: eventKeySchema,
-  /** The revision of the latest purge. When it changes, earlier answers may name purged files. */
+  /** The revision of the latest purge. When it changes, earlier responses may name purged files. */
   purged: countSchema,
 });
 export type ActivityPage = v.InferOutput<typeof activityPageSchema>;
@@ -49,7 +49,7 @@ export const recentSchema = v.strictObject({
 });
 export type RecentRow = v.InferOutput<typeof recentSchema>['rows'][number];
 
-/** One row. With `at`, a key from before a restore of the trackers cannot name another event. */
+/** Identifies one activity row. `at` keeps a key from before a restore of the trackers from matching another event. */
 export const changeEntries = { group_id: idSchema, key: eventKeySchema, at: countSchema };
 export type ChangeParams = v.InferOutput<v.StrictObjectSchema<typeof changeEntries, undefined>>;
 
@@ -62,8 +62,8 @@ export const activityReads = {
     params: v.strictObject({ session: tokenSchema, ...activityQueryEntries }),
     result: activityPageSchema,
   },
-  /** The last change of the latest few files in each of the user's groups, newest first. */
+  /** Lists the last change of the latest few files in each of the user's groups, newest first. */
   list_recent: { params: v.strictObject({ session: tokenSchema }), result: recentSchema },
-  /** The revert that undoes one change. Fails if it would overwrite a later one. */
+  /** Returns the revert that undoes one change. Fails if that would overwrite a later change. */
   plan_undo: { params: v.strictObject({ session: tokenSchema, ...changeEntries }), result: undoPlanSchema },
 } as const satisfies Api;

@@ -1,7 +1,8 @@
-// App passwords at the trackers (protocol 6, log rules 5). Part of tracker-rpc.ts. An app password is no session: its secret opens the
-// methods of this file that name it, and a link's reads (gateway-rpc.ts), and no other method.
+// App passwords at the trackers (protocol 6, log rules 5). Part of tracker-rpc.ts. An app password is not a session:
+// its secret authorises only the methods here that take it, and a link's reads (gateway-rpc.ts).
 //
-// The paths of `app_stat` and of an edit are relative to the password's directory, so none can name anything outside it.
+// The paths of `app_stat` and of an edit are relative to the password's directory, so none can name anything outside
+// it.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
@@ -16,31 +17,37 @@ import { lockLifeSchema, lockRowSchema } from './lock-api.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
-/** What the maker chooses. */
+/** The options of a new app password. */
 export const newAppPasswordEntries = {
   group_id: idSchema,
   /** '' is the whole group. */
   path: pathTextSchema,
   write: v.boolean(),
-  /** It only adds. Send it with `write` false, so that a release that ignores this field makes a password that only reads. */
+  /**
+   * Makes the password add-only. Send it with `write` false, so that a release that ignores this field creates a
+   * read-only password.
+   */
   add: since(RULES_SINCE.appWriters, v.optional(v.literal(true))),
   name: v.pipe(v.string(), v.maxLength(APP_NAME_LENGTH_MAX)),
-  /** Null: it does not expire. */
+  /** The password's TTL; null if it does not expire. */
   life_ms: v.nullable(v.pipe(countSchema, v.minValue(1), v.maxValue(APP_PASSWORD_TTL_MS_MAX))),
 };
-/** The maker's daemon or gateway draws the secret. `fingerprint`: of the key that is derived from it. */
+/**
+ * The parameters of `create_app_password`. The creator's daemon or gateway generates the secret; `fingerprint` is that
+ * of the key derived from it.
+ */
 export const createAppPasswordEntries = {
   ...newAppPasswordEntries,
   secret_hash: sha256Schema,
   fingerprint: fingerprintSchema,
 };
 
-/** What tells an app password from a computer in a listing. `path`: where its directory is now. */
+/** The fields that only an app password has in a list of computers. `path` is its directory's current path. */
 export const appPasswordRowSchema = v.strictObject({
   group_id: idSchema,
   path: pathTextSchema,
   write: v.boolean(),
-  /** It writes, but only by adding. */
+  /** The password is add-only. */
   add: v.optional(v.literal(true)),
   expires_at: v.nullable(countSchema),
 });
@@ -48,14 +55,14 @@ export const appPasswordRowSchema = v.strictObject({
 const appViewSchema = v.strictObject({
   user_id: idSchema,
   group_id: idSchema,
-  /** Where its directory is now. */
+  /** The current path of the password's directory. */
   path: pathTextSchema,
-  /** Where it was when the password was made, while nothing is there. */
+  /** The directory's path when the password was created, as long as nothing is at that path. */
   former_path: v.nullable(pathTextSchema),
-  /** It was made for writing, and its user is no reader. */
+  /** The password was created with write access, and its user is not a reader. */
   may_write: v.boolean(),
   add: v.optional(v.literal(true)),
-  /** Its last use is old enough for `note_use`. */
+  /** The last recorded use is old enough for another `note_use`. */
   is_use_due: v.boolean(),
   team: v.boolean(),
   rules: ignoreRulesSchema,
@@ -74,11 +81,11 @@ const appStatSchema = v.strictObject({
       hash: v.nullable(sha256Schema),
       changed_at: countSchema,
       lock: v.nullable(lockRowSchema),
-      /** For a password that only adds: the file is its own new one, which it may date, and fill if it is empty. */
+      /** For an add-only password: it has just added this file, and may set its date, and fill it if it is empty. */
       own: v.optional(v.picklist(['empty', 'filled'])),
     }),
   ),
-  /** There is no entry, but one whose name differs only in case. Its last name. */
+  /** If there is no entry: the name of a sibling that differs only in case. */
   similar: v.nullable(pathTextSchema),
 });
 export type AppStat = v.InferOutput<typeof appStatSchema>;
@@ -99,12 +106,12 @@ export const appEditSchema = v.variant('op', [
   /** An automatic lock, as for an office program that has opened the file in a folder. */
   v.strictObject({ op: v.literal('lock'), path: groupPathSchema, life_ms: lockLifeSchema }),
   v.strictObject({ op: v.literal('unlock'), path: groupPathSchema }),
-  /** For `mt computers`. It needs no right to write. */
+  /** Records a use of the password, for `mt computers`. It needs no write access. */
   v.strictObject({ op: v.literal('note_use') }),
 ]);
 export type AppEdit = v.InferOutput<typeof appEditSchema>;
 
-/** `directory`: from `app_stat`, so that the file follows a rename. */
+/** The parameters of `app_upload`. `directory` is the entry id from `app_stat`, so that the file follows a rename. */
 export const appUploadEntries = {
   directory: countSchema,
   name: groupPathSchema,
@@ -119,7 +126,10 @@ export function onlyAdds(): MtError {
 
 const secret = bytesSchema(16);
 
-/** @param request the schema of a request id. A wrong, expired or ended secret is BAD_CREDENTIALS. */
+/**
+ * Declares the methods for app passwords. A wrong, expired or revoked secret gives BAD_CREDENTIALS.
+ * @param request the schema of a request id.
+ */
 export function appMethods<R extends v.GenericSchema>(request: R) {
   return {
     create_app_password: {
@@ -140,7 +150,7 @@ export function appMethods<R extends v.GenericSchema>(request: R) {
     },
     app_upload: {
       params: v.strictObject({ request, secret, ...appUploadEntries, manifest: manifestSchema }),
-      /** For a password that only adds: the last name of the file that has the content. */
+      /** For an add-only password: the name of the file that has the content. */
       result: v.strictObject({ name: v.optional(pathTextSchema) }),
     },
   } as const satisfies Api;

@@ -20,17 +20,17 @@ export const auditFilterEntries = {
 };
 
 export const auditEventEntries = {
-  /** Of the log's entry. */
+  /** The index of the log entry. */
   index: countSchema,
   /** Unix ms. */
   at: countSchema,
-  /** Who did it. Null for the cluster key, the server itself, a link's visitor and a failed login. */
+  /** The acting user. Null for the cluster key, the server itself, a link's visitor and a failed login. */
   by: v.nullable(idSchema),
   /** The IP address of a login or a download. */
   address: v.nullable(v.string()),
   /** docs/audit.md lists the types and their details. */
   type: v.string(),
-  /** Whom it concerns. */
+  /** The affected user. */
   user_id: v.nullable(idSchema),
   group_id: v.nullable(idSchema),
   detail: v.record(v.string(), v.union([v.string(), v.number(), v.boolean(), v.null()])),
@@ -44,7 +44,10 @@ const downloadSchema = v.strictObject({
     v.strictObject({ kind: v.picklist(['browser', 'app']), user_id: idSchema, fingerprint: fingerprintSchema }),
   ]),
   group_id: idSchema,
-  /** '' for the whole group. Null: the gateway had no room to remember the path, or it is inside a bundle and no valid path of a group. */
+  /**
+   * '' for the whole group. Null if the gateway had no capacity to remember the path, or the path is inside a bundle
+   * and not valid in a group.
+   */
   path: v.nullable(v.union([v.literal(''), groupPathSchema])),
   address: v.pipe(v.string(), v.maxLength(HOST_LENGTH_MAX)),
   /** The requests that began at the first byte. A player's further ranges add none. */
@@ -55,12 +58,12 @@ export const downloadReportEntries = {
   downloads: v.pipe(v.array(downloadSchema), v.maxLength(REPORTED_DOWNLOADS_MAX)),
 };
 
-/** @param request the schema of a request id. */
+/** Declares the methods of the audit trail. @param request the schema of a request id. */
 export function auditMethods<R extends v.GenericSchema>(request: R) {
   return {
     /** `head`: the index and the chain hash of the log's last applied entry. */
     operator_audit: listing(auditFilterEntries, { events: v.array(auditRowSchema), head: v.string() }),
-    /** Only from a gateway whose key is recorded. */
+    /** Records downloads. Accepted only from a gateway whose key is recorded. */
     report_downloads: { params: v.strictObject({ request, ...downloadReportEntries }), result: v.strictObject({}) },
   };
 }

@@ -1,18 +1,19 @@
-// Batches of small files: one tracker read locates them all, and one stream from each source carries them. A batch travels on a link for
-// small files (peer-messages.ts):
+// Batches of small files: one tracker read locates them all, and one stream from each source carries them. A batch uses
+// a small-files connection (peer-messages.ts):
 //
-//   batch {number, ticket, hashes, wanted} ──▶     hashes: the contents that the ticket names; wanted: a bitfield over them
+//   batch {number, ticket, hashes, wanted} ──▶     hashes: the ticket's contents; wanted: a bitfield over them
 //   ◀── block, block …                             piece: the batch's number; offset: 0
 //   cancel {number} ──▶
 //
-// The blocks of one batch form a stream with a record for each wanted content, in order. A header never spans two blocks.
+// The blocks of one batch form a stream with a record for each wanted content, in order. A header never spans two
+// blocks.
 //
 //   0       1                  7          11
 //   ┌───────┬──────────────────┬──────────┬──────────────┐   flags: 1 executable
 //   │ flags │ mtime, Unix ms   │ size u32 │ size bytes   │   size 0: the source does not have the content
 //   └───────┴──────────────────┴──────────┴──────────────┘
 //
-// No manifest travels: the receiver computes it from the bytes and compares its hash.
+// No manifest is sent: the receiver computes it from the bytes and compares its hash.
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
 import { fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
@@ -22,9 +23,12 @@ import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 export const HASH_SIZE = 32;
 export const RECORD_HEADER_SIZE = 11;
-/** Unanswered batches on one link. Each may hold an open file at the sender and a partial file at the receiver. */
+/**
+ * The most outstanding batches on one connection. Each may hold an open file at the sender and a partial file at the
+ * receiver.
+ */
 export const LINK_BATCHES_MAX = 4;
-/** Peers in one answer of `locate_batch`: at about 1,100 bytes each they fit a frame. */
+/** The most peers in one result of `locate_batch`: at about 1,100 bytes each they fit a frame. */
 export const BATCH_PEERS_MAX = 300;
 const EXECUTABLE = 1;
 const MTIME_MS_MAX = 2 ** 48 - 1;
@@ -51,7 +55,7 @@ export const batchReads = {
   },
 } as const satisfies Api;
 
-/** How a batch ticket names its contents. @param hashes manifest hashes, concatenated. */
+/** Returns the digest by which a batch ticket names its contents. @param hashes manifest hashes, concatenated. */
 export function contentsDigest(hashes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(hash('sha256', hashes, 'buffer'));
 }
@@ -68,7 +72,7 @@ export function writeRecordHeader(into: Buffer, at: number, header: RecordHeader
   into.writeUInt32BE(header.sizeBytes, at + 7);
 }
 
-/** `bytes` must have RECORD_HEADER_SIZE bytes from `at` on. */
+/** Decodes a record header. `bytes` must have RECORD_HEADER_SIZE bytes from `at` on. */
 export function readRecordHeader(bytes: Buffer, at: number): RecordHeader {
   return {
     isExecutable: (bytes[at]! & EXECUTABLE) !== 0,

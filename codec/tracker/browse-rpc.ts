@@ -18,7 +18,10 @@ export const fileFactsSchema = v.strictObject({
 });
 
 const amountEntries = { files: countSchema, size: countSchema };
-/** The current files at any depth of a directory. `copies` is the least number of any of them; null without files. */
+/**
+ * The totals of a directory's current files, at any depth. `copies` is the lowest count of any file; null without
+ * files.
+ */
 export const directoryTotalsSchema = v.strictObject({ ...amountEntries, copies: v.nullable(countSchema) });
 export type DirectoryTotals = v.InferOutput<typeof directoryTotalsSchema>;
 
@@ -42,7 +45,7 @@ export const listedEntryEntries = {
   /** Who published the current version. */
   editor: v.nullable(idSchema),
   file: v.nullable(fileFactsSchema),
-  /** Of a directory. Trackers before protocol 5 omit it. */
+  /** Only for a directory. Trackers before protocol 5 omit it. */
   totals: v.optional(directoryTotalsSchema),
 };
 const listedEntrySchema = v.strictObject({
@@ -60,7 +63,10 @@ const deletedEntries = {
   /** null: the history no longer reaches back that far. */
   user_id: v.nullable(idSchema),
 };
-/** `revert` restores the entry with that id as it was at that revision. A file that was deleted before the history begins has neither. */
+/**
+ * A deleted file. `revert` restores it by `entry` and `revision`, which are absent if it was deleted before the history
+ * begins.
+ */
 const deletedFileSchema = v.strictObject({
   ...deletedEntries,
   version: countSchema,
@@ -70,7 +76,7 @@ const deletedFileSchema = v.strictObject({
 });
 export type DeletedFile = v.InferOutput<typeof deletedFileSchema>;
 
-/** A symlink, or a directory that was empty. */
+/** A deleted symlink or empty directory. */
 const deletedEntrySchema = v.strictObject({
   ...deletedEntries,
   kind: v.picklist(['link', 'directory']),
@@ -83,7 +89,7 @@ const cursorSchema = v.nullable(v.pipe(v.string(), v.maxLength(FLAT_NAME_BYTES_M
 const range = { session: tokenSchema, group_id: idSchema, from: cursorSchema };
 
 export const browseReads = {
-  /** The first page of the matches in one range of paths. `total` counts all matches in that range. */
+  /** Returns the first page of the matches in one range of paths. `total` counts all matches in that range. */
   browse: {
     params: v.strictObject({ ...range, ...entryQueryEntries }),
     result: v.strictObject({
@@ -93,13 +99,19 @@ export const browseReads = {
       resume: cursorSchema,
     }),
   },
-  /** The deleted files at or below `path` ('' for all) whose name is free, and whose last version some computer has. `others` since rules 4. */
+  /**
+   * Lists the deleted files at or below `path` ('' for all) whose name is free, and whose last version some computer
+   * has. `others` exists since rules 4.
+   */
   list_deleted: {
     params: v.strictObject({ ...range, path: pathTextSchema }),
     result: v.strictObject({
       files: v.array(deletedFileSchema),
       others: v.optional(v.array(deletedEntrySchema)),
-      /** Since rules 4: nothing is deleted at `path`, but something is at this path, to which a move of its directory has taken it. */
+      /**
+       * Present if nothing is deleted at `path` because the deleted entries have moved to this path with their
+       * directory. Since rules 4.
+       */
       moved_to: v.optional(pathTextSchema),
       resume: cursorSchema,
     }),

@@ -19,18 +19,18 @@ export const computerKindSchema = v.picklist(['computer', 'store', 'browser', 'w
 export const computerSchema = v.strictObject({
   user_id: idSchema,
   fingerprint: fingerprintSchema,
-  /** '' if it has told none. */
+  /** '' if the computer has reported no name. */
   name: v.string(),
   logged_in: v.boolean(),
   online: v.boolean(),
   /** Unix ms. */
   last_seen: countSchema,
-  /** Of its folder of the group that was named; null without one. */
+  /** The state of its folder of the requested group; null without such a folder. */
   state: v.nullable(folderStateSchema),
-  /** Since protocol 6: it is no computer. `last_seen` is then 0 before its first use. */
+  /** Present if the row is an app password (protocol 6). `last_seen` is then 0 before its first use. */
   app_password: v.optional(appPasswordRowSchema),
   store: isStoreSchema,
-  /** Both since protocol 8. `version` is absent unless a daemon of 0.7.0 or later has told it. */
+  /** This field and the next exist since protocol 8. Only daemons of 0.7.0 or later report their `version`. */
   kind: v.optional(computerKindSchema),
   version: v.optional(v.string()),
 });
@@ -38,11 +38,14 @@ export type TrackedComputer = v.InferOutput<typeof computerSchema>;
 
 export const computerReads = {
   /**
-   * The user's computers that are logged in or have copies. With a group: the members' computers that have a folder or a copy there, and
-   * for the owner and admins also the others that can read it.
+   * Lists the user's computers that are logged in or have copies. With a group, it lists the members' computers that
+   * have a folder or a copy there; the owner and admins also get the others that can read the group.
    */
   list_computers: listing({ group_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),
-  /** With `group_id` null, over all groups of the caller, whose computer it must then be. */
+  /**
+   * Lists the current files that only one computer has. A null `group_id` covers all of the caller's groups, and
+   * requires one of the caller's own computers.
+   */
   list_only_copies: listing(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
     { files: v.array(onlyCopySchema) },

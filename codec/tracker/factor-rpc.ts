@@ -20,7 +20,7 @@ export const appSecretSchema = v.pipe(
 );
 export const recoveryHashesSchema = v.pipe(v.array(sha256Schema), v.length(RECOVERY_CODE_COUNT));
 
-/** A login code as the log knows it. Its maker keeps the secret. */
+/** A login code as the log stores it. Only its creator has the secret. */
 export const hashedCodeSchema = v.strictObject({ id: invitationIdSchema, secret_hash: sha256Schema });
 export type HashedCode = v.InferOutput<typeof hashedCodeSchema>;
 
@@ -35,15 +35,15 @@ export const factorStatusSchema = v.strictObject({
 });
 export type FactorStatus = v.InferOutput<typeof factorStatusSchema>;
 
-/** @param request the schema of a request id. */
+/** Declares the methods of the second factor. @param request the schema of a request id. */
 export function factorMethods<R extends v.GenericSchema>(request: R) {
   const nothing = v.strictObject({});
   const withPassword = { request, session: tokenSchema, password: passwordSchema, ...withOtp };
   return {
     second_factor_status: { params: v.strictObject({ session: tokenSchema }), result: factorStatusSchema },
     /**
-     * `code`: the new app's. `otp`: for the app that it replaces. The caller draws the recovery codes, because replies are
-     * stored.
+     * Enrols an authenticator app. `code` is from the new app, and `otp` from the app that it replaces. The caller
+     * generates the recovery codes, because replies are stored.
      */
     second_factor_on: {
       params: v.strictObject({
@@ -55,7 +55,10 @@ export function factorMethods<R extends v.GenericSchema>(request: R) {
       result: nothing,
     },
     second_factor_off: { params: v.strictObject(withPassword), result: nothing },
-    /** For a gateway, before an action that a cookie alone must not allow. A wrong password counts as a failed login. */
+    /**
+     * Verifies the user's password for a gateway, before an action that a cookie alone must not allow. A wrong password
+     * counts as a failed login.
+     */
     check_password: {
       params: v.strictObject({ request, session: tokenSchema, password: passwordSchema }),
       result: nothing,

@@ -7,7 +7,7 @@ import { browseReads } from './browse-rpc.ts';
 import { fileFields, groupFields } from './logged-commands.ts';
 import { historySinceSchema } from './tree-rpc.ts';
 
-/** A read by a session, in pages: pass `next` as `after` until it is null. */
+/** Declares a paginated read that needs a session: callers pass `next` as `after` until it is null. */
 export function listing<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(entries: E, rows: R) {
   return {
     params: v.strictObject({
@@ -20,7 +20,7 @@ export function listing<const E extends v.ObjectEntries, const R extends v.Objec
   };
 }
 
-/** For listings that may have 100,000 rows: a daemon that asks for columns gets them instead of rows. */
+/** Requests a columnar result instead of rows, for listings that may have 100,000 rows. */
 const asColumns = { columns: v.optional(v.boolean()) };
 
 /** Restricts a listing to these files. */
@@ -53,7 +53,10 @@ export const fileListing = listing(
   { files: v.array(v.strictObject(listedFile)), columns: v.optional(columnsSchema(listedFile)) },
 );
 
-/** As many as release 0.3.0 kept: its daemons read them all into one answer. */
+/**
+ * How many events `history` lists by default: as many as release 0.3.0 kept, whose daemons read them all into one
+ * response.
+ */
 export const HISTORY_LATEST_EVENTS = 32_768;
 /** The key before all events. */
 export const HISTORY_START = '0.0';
@@ -82,11 +85,14 @@ export const historyEventEntries = {
   user_id: idSchema,
   file_name: v.nullable(fileNameSchema),
   version: v.nullable(countSchema),
-  /** Of a fetch that names no file: how many files it stands for. */
+  /** For a fetch that names no file: the number of files fetched. */
   files: v.optional(countSchema),
-  /** Of `joined`, `left` and `role_changed`, since rules 7: who did it, unless it was the member's own step or the cluster key. */
+  /**
+   * For `joined`, `left` and `role_changed`, since rules 7: the acting user. Absent if that was the member or the
+   * cluster admin.
+   */
   by: v.optional(idSchema),
-  /** Present if it was not done with a right in the group. */
+  /** Present if the action was authorised from outside the group. */
   authority: v.optional(v.picklist(['operator', 'cluster_key'])),
 };
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
@@ -152,7 +158,7 @@ export const versionReads = {
   ...browseReads,
   /** Removed files that restore_file can restore, because some daemon still has a version. */
   list_removed: fileListing,
-  /** Newest first. For a removed file, only the restorable versions. */
+  /** Lists a file's versions, newest first. For a removed file, it lists only the restorable versions. */
   list_versions: {
     /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
     params: v.strictObject({ session: tokenSchema, ...fileFields, own: v.optional(v.boolean()) }),

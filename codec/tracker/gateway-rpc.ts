@@ -1,9 +1,10 @@
-// The conversation between a gateway and the trackers (protocol 5, log rules 4). Part of tracker-rpc.ts. A gateway has no rights of its
-// own: the trackers know its key only to trust the manifests of visitors' uploads. Each call shows one of three things:
+// The RPC API between a gateway and the trackers (protocol 5, log rules 4). Part of tracker-rpc.ts. A gateway has no
+// rights of its own: the trackers know its key only to trust the manifests of visitors' uploads. Each call presents one
+// of three credentials:
 //
-//   a session       of a browser, bound to a key of its own. It also opens every method of a daemon
-//   a link's pass   for that link's content
-//   the caller's key, for the spools that uploads have created under it: it holds those uploads, and can read nothing
+// - a browser's session, which is bound to its own key and also authorises every method of a daemon;
+// - a link's pass, for that link's content;
+// - the caller's key, for the spools that uploads have created under it. It holds those uploads, and can read nothing.
 
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
@@ -41,22 +42,25 @@ import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
 
-/** The address of a browser, as the gateway reports it. It only divides the gateway's own address, for throttling. */
+/** A browser's IP address, as the gateway reports it. It only subdivides the gateway's own address for throttling. */
 export const visitorSchema = v.pipe(v.string(), v.regex(/^[0-9a-f.:]{1,45}$/));
 
-/** The session that a login through a gateway asks for. */
+/** The session that a login through a gateway requests. */
 export const browserSchema = v.strictObject({
   kind: v.picklist(['browser', 'webdav']),
-  /** Of the key that the session is bound to. The gateway derives it from the browser's cookie. */
+  /** The fingerprint of the session's key, which the gateway derives from the browser's cookie. */
   fingerprint: fingerprintSchema,
-  /** For people: `Firefox on Android`. */
+  /** A readable label, such as `Firefox on Android`. */
   name: v.pipe(v.string(), v.regex(/^[\w .-]{1,64}$/)),
   visitor: visitorSchema,
 });
 export type BrowserLogin = v.InferOutput<typeof browserSchema>;
 
 const secretOfLinkSchema = bytesSchema(16);
-/** `proof`: from `open_link`, for a link with a password. `app`: the secret is an app password's (app-rpc.ts), which opens only the reads. */
+/**
+ * A link's credential. `proof`: from `unlock_link`, for a link with a password. `app`: the secret is an app password's
+ * (app-rpc.ts), which authorises only the reads.
+ */
 const passSchema = v.strictObject({
   secret: secretOfLinkSchema,
   proof: v.nullable(sha256Schema),
@@ -70,14 +74,14 @@ const linkViewSchema = v.strictObject({
   group_id: idSchema,
   path: pathTextSchema,
   mode: linkModeSchema,
-  /** Of a fixed link. */
+  /** The revision that a fixed link shows. */
   revision: v.nullable(countSchema),
   /** The history has forgotten files of this fixed link, so listings lack them. Under log rules 4: it may have. */
   is_partial: v.boolean(),
   /** Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it. */
   purged: v.optional(countSchema),
   expires_at: countSchema,
-  /** Of an upload link: what it still takes, and what decides whether a name is ignored. */
+  /** For an upload link: its remaining quota, and the settings that decide whether a name is ignored. */
   room: v.nullable(
     v.strictObject({ files: countSchema, bytes: countSchema, team: v.boolean(), rules: ignoreRulesSchema }),
   ),
@@ -88,8 +92,10 @@ export type LinkView = v.InferOutput<typeof linkViewSchema>;
 export const holderSchema = v.strictObject({ fingerprint: fingerprintSchema, address: addressSchema });
 export const sha1TextSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{40}$/));
 /**
- * `expect`: the revision of the file that the upload replaces; 0 if there must be none. `as_of`: the revision at which `path` was meant,
- * as in `follow_path`. `expect_sha1`: of the file that it replaces, since restored trackers give the same revisions to other changes.
+ * The parameters of an upload.
+ * - `expect`: the revision of the file that it replaces; 0 if there must be none.
+ * - `as_of`: the revision at which `path` was meant, as in `follow_path`.
+ * - `expect_sha1`: the replaced file's SHA-1, since restored trackers reuse revisions for other changes.
  */
 export const uploadEntries = {
   group_id: idSchema,
@@ -107,11 +113,14 @@ export type SpoolClaim = v.InferOutput<typeof spoolClaimSchema>;
 
 const ofSpool = { user_id: idSchema, group_id: idSchema };
 
-/** The commands of a spool that go into the log as they came. */
+/** The spool commands that are logged unchanged. */
 export const spoolPayloads = {
   /** Marks all spools of the caller's key online. */
   resume_spools: since(4, v.strictObject({ address: addressSchema })),
-  /** As in a commit. `release`: the gateway no longer has these. `hold` counts only for current files that nobody has. */
+  /**
+   * Updates which contents a spool holds, as in a commit. `release`: the gateway no longer has these. `hold` counts
+   * only for current files that nobody has.
+   */
   release_spooled: since(
     4,
     v.strictObject({
@@ -122,11 +131,11 @@ export const spoolPayloads = {
       proof: v.unwrap(commitEntries.proof),
     }),
   ),
-  /** Has no effect while the spool holds something. */
+  /** Removes a spool. Has no effect while the spool holds content. */
   end_spool: since(4, v.strictObject({ user_id: idSchema })),
 };
 
-/** The content of a ticket that opens a link for fresh proof and grants no content. */
+/** The manifest hash in a ticket that allows a connection for fresh proof, and grants no content. */
 export const NO_CONTENT_HASH: Uint8Array<ArrayBuffer> = new Uint8Array(32);
 
 export const manifestSchema = v.pipe(
@@ -149,7 +158,11 @@ const senderSchema = v.union([
 ]);
 const calledSchema = v.strictObject({ seen: ipAddressSchema, meeting: v.nullable(meetingSchema) });
 
-/** @param request the schema of a request id. @param located the result of `locate_file`. */
+/**
+ * Declares the methods for gateways and links.
+ * @param request the schema of a request id.
+ * @param located the result schema of `locate_file`.
+ */
 export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSchema>(request: R, located: L) {
   const login = {
     request,
@@ -168,7 +181,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ ...session, group_id: v.nullable(idSchema) }),
     },
 
-    /** The maker's daemon draws the secret. `fingerprint`: of the link's key (link-secret.ts). */
+    /**
+     * Creates a link, whose secret the creator's daemon has generated. `fingerprint` is that of the link's key
+     * (link-secret.ts).
+     */
     create_link: {
       params: v.strictObject({
         request,
@@ -213,7 +229,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(fileNameSchema) }),
       result: v.strictObject({ paths: v.array(pathTextSchema), next: v.nullable(fileNameSchema) }),
     },
-    /** The link, or null if it has a password and the pass has no valid proof. NO_SUCH_LINK for a wrong, expired or revoked one. */
+    /**
+     * Returns the link, or null if it has a password and the pass has no valid proof. Fails with NO_SUCH_LINK for a
+     * wrong, expired or revoked link.
+     */
     open_link: {
       params: v.strictObject({ pass: passSchema }),
       result: v.strictObject({ link: v.nullable(linkViewSchema) }),
@@ -245,7 +264,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       params: v.strictObject({ request, session: tokenSchema, ...uploadEntries, manifest: manifestSchema }),
       result: nothing,
     },
-    /** The same for the maker of an upload link, with the caller as holder. A name that is taken gets a number. */
+    /**
+     * Publishes a file for the creator of an upload link, with the caller as holder. A name that is taken gets a
+     * number.
+     */
     link_upload: {
       params: v.strictObject({
         request,
@@ -265,7 +287,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         now: countSchema,
         seen: ipAddressSchema,
         gateway_url: v.nullable(gatewayUrlSchema),
-        /** Since log rules 5: whether an operator has recorded the caller's key. */
+        /** Since log rules 5: whether the cluster admin has recorded the caller's key. */
         is_key_known: v.optional(v.boolean()),
         /** Since protocol 7, for a recorded key: the groups that some computer syncs or keeps. Absent if there are over SYNCED_GROUPS_MAX. */
         synced_groups: v.optional(v.array(idSchema)),
@@ -282,7 +304,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ kept: v.array(countSchema) }),
     },
     end_spool: { params: v.strictObject({ request, ...spoolPayloads.end_spool.entries }), result: nothing },
-    /** What `check_contents` and `locate_holders` tell a folder. */
+    /** Returns for a spool what `check_contents` and `locate_holders` return for a folder. */
     check_spooled: {
       params: v.strictObject({ ...ofSpool, hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)) }),
       result: v.strictObject({
@@ -298,11 +320,14 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
           }),
         ),
         holders: v.array(v.strictObject(confirmerEntries)),
-        /** For NO_CONTENT_HASH under the name PROOF_FILE_NAME. Empty if there is no holder to ask. */
+        /** A ticket for NO_CONTENT_HASH under the name PROOF_FILE_NAME. Empty if there is no holder to query. */
         ticket: v.instance(Uint8Array),
       }),
     },
-    /** Since protocol 6: the contents for which the trackers count this spool. A page has those of one group, and the last has none. */
+    /**
+     * Lists the contents that the trackers record this spool as holding (protocol 6). Each page covers one group, and
+     * the last is empty.
+     */
     list_spool_claims: {
       params: v.strictObject({ user_id: idSchema, after: v.nullable(spoolClaimSchema) }),
       result: v.strictObject({
@@ -332,8 +357,8 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
 }
 
 export const PROOF_FILE_NAME = 'proof';
-/** With two of the longest paths for each, an answer fits a frame. */
+/** The most contents in one `check_spooled`. With two of the longest paths for each, the result fits a frame. */
 export const SPOOLED_CHECKED_MAX = 64;
 export const SPOOLED_PATHS_MAX = 2;
-/** With the longest names, a heartbeat's answer fits a frame. */
+/** The most groups in a heartbeat's response, so that it fits a frame with the longest names. */
 export const SYNCED_GROUPS_MAX = 2_000;

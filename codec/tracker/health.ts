@@ -2,24 +2,24 @@
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 
-/** Older health is unknown. */
+/** The age at which a health report counts as unknown. */
 export const HEALTH_AGE_MS_MAX = 180_000;
-/** With these two, it fits a frame. */
+/** This limit and the next make a report fit a frame. */
 export const WARNINGS_REPORTED_MAX = 100;
 export const WARNING_LENGTH_MAX = 2_000;
 
 const countOrNull = v.nullable(countSchema);
 
 export const healthSchema = v.strictObject({
-  /** Unix ms, like the other times; null if it was never read. */
+  /** When the health was read, in Unix ms like the other times; null if it never was. */
   at: countOrNull,
   version: v.nullable(v.string()),
-  /** As in `mt server status`. `is_passing`: it usually ends by itself. */
+  /** As in `mt server status`. `is_passing`: the problem is usually transient. */
   warnings: v.array(v.strictObject({ code: v.string(), message: v.string(), is_passing: v.optional(v.literal(true)) })),
-  /** Bytes of the store's disk, or without a store of the tracker's. */
+  /** In bytes, on the store's disk, or on the tracker's if there is no store. */
   disk_free: countOrNull,
   disk_size: countOrNull,
-  /** null for a self-signed one. */
+  /** The certificate's expiry; null if it is self-signed. */
   certificate_until: countOrNull,
   last_backup_at: countOrNull,
   store: v.nullable(v.strictObject({ path: v.string(), state: v.string(), size: countOrNull })),
@@ -30,7 +30,7 @@ export const healthSchema = v.strictObject({
 });
 export type Health = v.InferOutput<typeof healthSchema>;
 
-/** @param at when it was last known. */
+/** Returns the report for a supervisor that does not respond. @param at when the health was last known. */
 export function unknownHealth(at: number | null): Health {
   const message =
     "The server's tracker runs, but its supervisor has not answered, so its health is unknown. On the server, run: mt server status";

@@ -3,20 +3,25 @@
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 
-/** A command reads each of these files. Above this many, only their number is compared. */
+/**
+ * The most files that are compared individually, since the command reads each. Above it, only their number is compared.
+ */
 const COMPARED_MAX = 1_000;
 
 /** The `pathChecksum` of each file, or the number of files. */
 export const lastCopiesSchema = v.union([v.pipe(v.array(countSchema), v.maxLength(COMPARED_MAX)), countSchema]);
 export type LastCopies = v.InferOutput<typeof lastCopiesSchema>;
 
-/** @param unnamedCount how many more files the listing had. */
+/** Builds the condition from a listing of last copies. @param unnamedCount how many files the listing omitted. */
 export function lastCopiesCondition(files: readonly { readonly path: string }[], unnamedCount = 0): LastCopies {
   const isComparable = unnamedCount === 0 && files.length <= COMPARED_MAX;
   return isComparable ? files.map(({ path }) => pathChecksum(path)) : files.length + unnamedCount;
 }
 
-/** 32-bit FNV-1a over the UTF-16 code units. Logs contain its results, so it never changes. */
+/**
+ * Returns a path's 32-bit FNV-1a over its UTF-16 code units. Logs contain the results, so the function must never
+ * change.
+ */
 export function pathChecksum(path: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < path.length; index++) hash = Math.imul(hash ^ path.charCodeAt(index), 0x01000193);

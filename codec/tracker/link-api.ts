@@ -1,4 +1,5 @@
-// Links for people without an account: what the trackers, the daemon and `mt link` say about one. link-secret.ts has its secret.
+// The schemas of public links, for people without an account, shared by the trackers, the daemon and `mt link`.
+// link-secret.ts handles their secrets.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
@@ -16,8 +17,9 @@ export type LinkMode = v.InferOutput<typeof linkModeSchema>;
 /** Why a live link has lost its entry. */
 export const LINK_LOSSES = ['deleted', 'replaced'] as const;
 /**
- * Why a link's authority is in doubt: the computer that made it was retired, or the trackers went back to a backup. `retired` also stands
- * for a password reset, because earlier releases refuse a listing with a value that they do not know.
+ * Why a link needs to be authorised again: the computer that created it was retired, or the trackers were restored from
+ * a backup. `retired` also stands for a password reset, because earlier releases refuse a listing with an unknown
+ * value.
  */
 export const LINK_DOUBTS = ['retired', 'recovered'] as const;
 const suspensionSchema = v.picklist([...LINK_LOSSES, ...LINK_DOUBTS]);
@@ -30,13 +32,13 @@ export type LinkMakers = v.InferOutput<typeof linkMakersSchema>;
 /** An origin, without a closing slash. */
 export const gatewayUrlSchema = v.pipe(v.string(), v.maxLength(300), v.regex(/^https?:\/\/[\w.:[\]-]+$/));
 
-/** What the maker chooses, besides the password. The limits count for an upload link only. */
+/** The options of a new link, besides its password. The limits apply only to an upload link. */
 export const newLinkEntries = {
   group_id: idSchema,
   /** '' is the whole group. */
   path: pathTextSchema,
   mode: linkModeSchema,
-  /** Not with `fixed`: it follows its entry through moves, and a deletion only suspends it. */
+  /** The link follows its entry through moves, and a deletion only suspends it. Not allowed with `fixed`. */
   live: since(RULES_SINCE.liveLinks, v.optional(v.literal(true))),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(LINK_TTL_MS_MAX)),
   files_max: v.pipe(countSchema, v.maxValue(LINK_UPLOAD_FILES_MAX)),
@@ -47,29 +49,29 @@ export const linkPasswordSchema = v.nullable(passwordSchema);
 export const linkRowSchema = v.strictObject({
   link_id: linkIdSchema,
   path: pathTextSchema,
-  /** Its maker. */
+  /** The link's creator. */
   user_id: idSchema,
   expires_at: countSchema,
   upload: v.boolean(),
   newest: v.boolean(),
   has_password: v.boolean(),
-  /** Of an upload link: what has arrived, and its limits. */
+  /** For an upload link: the totals received, and the limits. */
   received: v.nullable(
     v.strictObject({ files: countSchema, bytes: countSchema, files_max: countSchema, bytes_max: countSchema }),
   ),
   /** Since rules 7, as the gateway has reported them. `last_used_at`: Unix ms of the latest download. */
   downloads: v.optional(countSchema),
   last_used_at: v.optional(v.nullable(countSchema)),
-  // Trackers before protocol 6 tell none of the following.
+  // Trackers before protocol 6 omit the remaining fields.
   kind: v.optional(v.picklist(['fixed', 'newest', 'live'])),
   /** `gone`: no computer has any file of a fixed link. Only a listing with `check` finds that out. */
   state: v.optional(v.picklist(['active', 'suspended', 'gone'])),
   suspension: v.optional(suspensionSchema),
-  /** Of a fixed link, with `check`: at least this many of its files are on no computer. */
+  /** For a fixed link, with `check`: a lower bound on its files that no computer has. */
   gone_files: v.optional(countSchema),
   /** With `check`: it has more files than were checked. */
   partly_checked: v.optional(v.literal(true)),
-  /** Of a fixed link, with `check`: it also lacks files that the history has forgotten, and that nobody can count. */
+  /** For a fixed link, with `check`: it also lacks an unknown number of files that the history has forgotten. */
   incomplete: v.optional(v.literal(true)),
 });
 export type LinkRow = v.InferOutput<typeof linkRowSchema>;

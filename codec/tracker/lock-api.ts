@@ -25,5 +25,5 @@ export const lockRowSchema = v.strictObject({
 });
 export type LockRow = v.InferOutput<typeof lockRowSchema>;
 
-/** `user_id`: whose lock has ended; null if none has. */
+/** The result of an unlock. `user_id` is the former holder; null if no lock was released. */
 export const unlockedSchema = v.strictObject({ user_id: v.nullable(idSchema) });

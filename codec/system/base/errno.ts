@@ -5,7 +5,10 @@ import { SYSTEM } from './kind.ts';
 /** Node's code for a number that libuv has no name for, such as EDEADLK. */
 const UNNAMED = /^Unknown system error/;
 
-/** An error's code, such as `ENOENT`; '' if it has none. A number that nobody has a name for gives a code such as `ERRNO199`. */
+/**
+ * Returns an error's code, such as `ENOENT`; '' if it has none. An errno without a name gives a code such as
+ * `ERRNO199`.
+ */
 export function errnoOf(error: unknown): string {
   const { code = '', errno, suppressed } = (error ?? {}) as NodeJS.ErrnoException & { suppressed?: unknown };
   // `using` wraps the first error in a SuppressedError if closing fails too, as it does under a quota on NFS.

@@ -5,7 +5,10 @@ export const GLIBC_MIN = '2.34';
 /** The symbol version of libstdc++, and the release of GCC that introduced it. */
 export const LIBSTDCXX_MIN = { symbols: '3.4.29', gcc: 11 } as const;
 
-/** @param error of loading an addon. @returns null when it has another cause than old libraries. */
+/**
+ * Converts an addon's load error to advice about old system libraries.
+ * @returns null if the error has another cause.
+ */
 export function explainOldSystem(error: unknown): MtError | null {
   const missing = /version `((?:GLIBC|GLIBCXX|CXXABI)_[\d.]+)' not found/.exec(String(error))?.[1];
   if (!missing) return null;

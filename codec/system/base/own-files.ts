@@ -9,18 +9,19 @@ import { fileURLToPath } from 'node:url';
 export const IS_SINGLE = isSea();
 
 /**
- * A file that the build put beside the programs.
+ * Reads a file that the build put beside the programs.
  * @param asset its name in the single executable.
- * @param path where it is elsewhere.
+ * @param path its path in an npm installation.
  */
 export function readOwnFile(asset: string, path: string | URL): Buffer {
   return IS_SINGLE ? Buffer.from(getRawAsset(asset)) : readFileSync(path);
 }
 
 /**
- * Every file that the build put into a directory, by its path below it. Those that a running build has not finished are left out.
+ * Returns a reader for every file that the build put into a directory, by relative path. A running build's unfinished
+ * files are omitted.
  * @param assets the prefix of their names in the single executable.
- * @param directory where they are elsewhere.
+ * @param directory their directory in an npm installation.
  */
 export function ownFileReaders(assets: string, directory: string | URL): Map<string, () => Buffer> {
   if (IS_SINGLE) {
@@ -36,7 +37,7 @@ export function ownFileReaders(assets: string, directory: string | URL): Map<str
 }
 
 /**
- * The arguments after `process.execPath` that start another of our programs.
+ * Returns the argument after `process.execPath` that starts another of our programs.
  * @param word its name in the single executable.
  * @param path its script in an npm installation.
  */

@@ -10,12 +10,12 @@ import { HAS_MODES, ownUid } from './users.ts';
 /** `sun_path` with its closing NUL is 108 bytes on Linux and 104 on macOS. On Windows a file there only names a pipe. */
 const SOCKET_PATH_BYTES_MAX = { linux: 107, macos: 103, windows: 32_000 };
 
-/** mini-torrent's folder in the XDG state directory; on Windows in %LOCALAPPDATA%. */
+/** Returns mini-torrent's directory in the XDG state directory; on Windows in %LOCALAPPDATA%. */
 export function stateDir(env: NodeJS.ProcessEnv): string {
   return join(xdgFolder(env, 'XDG_STATE_HOME', '.local/state'), 'mini-torrent');
 }
 
-/** mini-torrent's folder in the XDG configuration directory; on Windows in %LOCALAPPDATA%. */
+/** Returns mini-torrent's directory in the XDG configuration directory; on Windows in %LOCALAPPDATA%. */
 export function configDir(env: NodeJS.ProcessEnv): string {
   return join(xdgFolder(env, 'XDG_CONFIG_HOME', '.config'), 'mini-torrent');
 }
@@ -48,7 +48,7 @@ export function homeDir(env: NodeJS.ProcessEnv): string {
   return (SYSTEM !== 'windows' && env.HOME) || homedir();
 }
 
-/** A relative path in such a variable is ignored, as the XDG Base Directory Specification says. */
+/** Returns an XDG base directory. A relative path in the variable is ignored, as the specification requires. */
 function xdgFolder(env: NodeJS.ProcessEnv, variable: string, otherwise: string): string {
   const base = env[variable];
   if (base && isAbsolute(base)) return base;
@@ -75,7 +75,7 @@ export function ownTrackerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'own-tracker');
 }
 
-/** The options and logs of `mt server`. */
+/** Returns the directory with the options and logs of `mt server`. */
 export function ownServerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'server');
 }
@@ -99,18 +99,21 @@ export function runtimeDir({ XDG_RUNTIME_DIR: folder }: NodeJS.ProcessEnv): stri
   return folder && isAbsolute(folder) && !isForeign(folder) ? resolve(folder) : null;
 }
 
-/** The default socket where there is a runtime directory. */
+/** Returns the control socket in the runtime directory, which is the default; null without such a directory. */
 export function runtimeSocket(env: NodeJS.ProcessEnv): string | null {
   const folder = runtimeDir(env);
   return folder && join(folder, 'mini-torrent', 'peerd.sock');
 }
 
-/** The default socket where there is none. A daemon at `runtimeSocket` with the default data directory listens here as well. */
+/**
+ * Returns the default control socket on a system without a runtime directory. A daemon at `runtimeSocket` with the
+ * default data directory listens here as well.
+ */
 export function lastingSocket(env: NodeJS.ProcessEnv): string {
   return join(defaultPeerDir(env), 'peerd.sock');
 }
 
-/** Whether it is another user's directory, as after `su`. The specification forbids using that. */
+/** Reports whether the directory belongs to another user, as after `su`. The XDG specification forbids using it. */
 function isForeign(folder: string): boolean {
   try {
     return HAS_MODES && statSync(folder).uid !== ownUid();
@@ -119,7 +122,7 @@ function isForeign(folder: string): boolean {
   }
 }
 
-/** @returns the path itself. @throws MtError USAGE when it is too long for a socket. */
+/** Checks that a path is short enough for a socket, and returns it. @throws MtError USAGE */
 export function requireSocketPath(path: string): string {
   const sizeBytes = Buffer.byteLength(path);
   const maxBytes = SOCKET_PATH_BYTES_MAX[SYSTEM];

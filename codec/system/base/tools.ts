@@ -6,7 +6,7 @@ import { orNull } from '../../or-null.ts';
 import { SYSTEM } from './kind.ts';
 
 const RUN_MS_MAX = 30_000;
-/** Below %SystemRoot%, for the programs that are not in System32. */
+/** The directories, below %SystemRoot%, of the programs that are not in System32. */
 const WINDOWS_DIRECTORIES: Readonly<Record<string, string>> = {
   explorer: '',
   powershell: 'System32\\WindowsPowerShell\\v1.0',
@@ -15,8 +15,9 @@ const WINDOWS_DIRECTORIES: Readonly<Record<string, string>> = {
 const SYSTEM_DIRECTORIES = ['/usr/bin', '/bin', '/usr/sbin', '/sbin'];
 
 /**
- * The full path of a program of the system, which may not exist. A bare name would be looked up in the working directory
- * first on Windows, and elsewhere if the PATH has `.` or an empty entry. Other members may be able to write there.
+ * Returns the full path of a system program, which may not exist. A bare name would be looked up in the working
+ * directory first on Windows, and elsewhere if the PATH has `.` or an empty entry. Other members may be able to write
+ * there.
  */
 export function systemProgram(name: string, system = SYSTEM): string {
   if (system === 'windows') {
@@ -26,7 +27,7 @@ export function systemProgram(name: string, system = SYSTEM): string {
   return findTool(name) ?? usual.find(isExecutable) ?? usual[0]!;
 }
 
-/** @returns the first of these programs that is in the PATH, or null. */
+/** Returns the path of the first of these programs that is in the PATH, or null. */
 export function findTool(...names: readonly string[]): string | null {
   return findToolIn(pathDirectories(), ...names);
 }
@@ -40,7 +41,10 @@ export function findToolIn(directories: readonly string[], ...names: readonly st
   return names.flatMap((name) => directories.map((directory) => join(directory, name))).find(isExecutable) ?? null;
 }
 
-/** @param command a full path, or the name of a system program. Never throws. `output` is stdout and stderr, or else why it did not run. */
+/**
+ * Runs a program, and never throws. `output` is its stdout and stderr, or else why it did not run.
+ * @param command a full path, or the name of a system program.
+ */
 export function runTool(command: string, words: readonly string[]): Promise<{ isOk: boolean; output: string }> {
   return new Promise((resolve) => {
     const program = isAbsolute(command) ? command : systemProgram(command.replace(/\.exe$/, ''));

@@ -9,16 +9,16 @@ import { warnOnStderr } from '../../text/warning.ts';
 import { SYSTEM } from './kind.ts';
 import { homeDir } from './places.ts';
 
-/** The first name of a path, if it may stand for the home directory. */
+/** Matches a path's first component if it may stand for the home directory. */
 const HOME = /^(?:~([\w.-]*)|\$HOME|\$\{HOME\}|%USERPROFILE%|\$env:USERPROFILE)(?=$|[/\\])/;
 
 /** Paths that were warned of: a program may resolve the same one many times. */
 const warned = new Set<string>();
 
 /**
- * The absolute path. What exists under the literal name is taken literally: releases up to 0.2.0 kept their data in a directory named
- * `~` when they were told `~/mt`, and it must stay in use.
- * @param folder where a relative path begins; default: the working directory.
+ * Resolves a typed path to an absolute one. If the unexpanded path exists, it wins: given `~/mt`, releases up to 0.2.0
+ * kept their data in a directory named `~`, which must stay in use.
+ * @param folder the base of a relative path; default: the working directory.
  */
 export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder = ''): string {
   const expanded = expandPath(typed, env);
@@ -40,7 +40,7 @@ export function expandPath(typed: string, env: NodeJS.ProcessEnv): string {
   return expandHome(path, env);
 }
 
-/** `~`, `~/…`, and the other spellings of this user's home directory. */
+/** Expands `~`, `~/…`, and the other spellings of this user's home directory. */
 export function expandHome(path: string, env: NodeJS.ProcessEnv): string {
   const [first, user] = HOME.exec(path) ?? [];
   if (first === undefined) return path;

@@ -2,7 +2,7 @@
 // reports every file as owned by user 0 and open to all.
 import { SYSTEM } from './kind.ts';
 
-/** Whether owner and mode of a file say who may use it. */
+/** Whether a file's owner and mode determine who may use it. */
 export const HAS_MODES = SYSTEM !== 'windows';
 
 /** The uid that `stat` reports for this user's files. */

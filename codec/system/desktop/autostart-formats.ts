@@ -17,12 +17,15 @@ export interface AutostartEntry {
   readonly log: string;
 }
 
-/** A daemon has a file open for each transfer, and both systems allow few by default. */
+/**
+ * The open-file limit to request. A daemon has a file open for each transfer, and systemd and launchd allow few by
+ * default.
+ */
 const OPEN_FILES_MAX = 16_384;
-/** DATA_DIR_LOCKED and ADDRESS_IN_USE: it was started by hand already. */
+/** The exit code of DATA_DIR_LOCKED and ADDRESS_IN_USE, which mean that the program was already started by hand. */
 const EXIT_IN_USE = 9;
 
-/** See systemd.service(5); for quoting, systemd.syntax(7). */
+/** Formats an entry as a systemd user unit. See systemd.service(5); for quoting, systemd.syntax(7). */
 export function systemdUnit({ description, program, args, env, forks }: AutostartEntry): string {
   return [
     '# Written by the option --at-login of mini-torrent, which replaces it each time.',
@@ -53,7 +56,10 @@ export function isUnitOf(text: string, program: readonly string[], stateHome: st
   return hasState && text.includes(`\nExecStart=${program.map(unitWord).join(' ')} `);
 }
 
-/** The unit of `mt daemon start` or `mt server start` with another program. Its options and variables stay. */
+/**
+ * Rewrites the unit of `mt daemon start` or `mt server start` to run another program, with the same options and
+ * variables.
+ */
 export function repointedUnit(text: string, program: readonly string[]): string {
   return text
     .replace(/^ConditionPathExists=.*/m, () => unitCondition(program))
@@ -74,7 +80,7 @@ function unitWord(text: string): string {
   return (/^[\w/.:=@+,-]+$/.test(text) ? text : JSON.stringify(text)).replaceAll('%', '%%');
 }
 
-/** See launchd.plist(5). */
+/** Formats an entry as a launchd agent. See launchd.plist(5). */
 export function launchdAgent({ name, program, args, env, forks, waitFlag, log }: AutostartEntry): string {
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -103,7 +109,7 @@ export function launchdAgent({ name, program, args, env, forks, waitFlag, log }:
   ].join('\n');
 }
 
-/** As `repointedUnit`. */
+/** Rewrites a launchd agent to run another program, with the same options and variables. */
 export function repointedAgent(text: string, program: readonly string[]): string {
   const lines = program.map((word) => `    ${plistString(word)}\n`).join('');
   return text.replace(/(?<=<array>\n).*?(?= {4}<string>(?:daemon|server)<)/s, () => lines);
@@ -113,12 +119,12 @@ function plistString(value: string): string {
   return `<string>${value.replaceAll(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`)}</string>`;
 }
 
-/** As `repointedUnit`. */
+/** Rewrites a Windows command line to run another program, with the same arguments. */
 export function repointedCommandLine(line: string, program: readonly string[]): string {
   return line.replace(/^(?:"[^"]*" )+/, () => `${windowsCommandLine({ program, args: [] })} `);
 }
 
-/** As CommandLineToArgvW reads it: backslashes are doubled only before a quote. */
+/** Formats a command line for CommandLineToArgvW, in which backslashes are doubled only before a quote. */
 export function windowsCommandLine({ program, args }: Pick<AutostartEntry, 'program' | 'args'>): string {
   const quote = (word: string) => `"${word.replaceAll(/(\\*)"/g, '$1$1\\"').replace(/\\+$/, '$&$&')}"`;
   return [...program.map(quote), ...args.map((word) => (/^[\w.:-]+$/.test(word) ? word : quote(word)))].join(' ');

@@ -40,7 +40,7 @@ const CARRIED_VARIABLES = [
 
 type Env = NodeJS.ProcessEnv;
 
-/** One system's store of autostart entries. */
+/** One system's registry of autostart entries. */
 interface Registry {
   /** The file or registry value, to show to people. */
   place(name: string, env: Env): string;
@@ -53,7 +53,8 @@ interface Registry {
 const systemd: Registry = {
   place: (name, env) => join(unitsDir(env), `${name}.service`),
   has: (name, env) => lstatSync(unitSymlink(name, env), { throwIfNoEntry: false }) !== undefined,
-  // What `systemctl --user enable` does. That needs a running user manager, which `su` and some ssh sessions lack.
+  // Does what `systemctl --user enable` does. That command needs a running user manager, which `su` and some ssh
+  // sessions lack.
   add(entry, env) {
     replaceFile(this.place(entry.name, env), systemdUnit(entry));
     const link = unitSymlink(entry.name, env);
@@ -108,6 +109,7 @@ const runKey: Registry = {
 const REGISTRY = { linux: systemd, macos: launchd, windows: runKey }[SYSTEM];
 
 /**
+ * Returns the name of an autostart entry.
  * @param instance the path that distinguishes this daemon or tracker from the user's default one; null for the default.
  */
 export function autostartName(base: string, instance: string | null): string {
@@ -122,7 +124,10 @@ export function autostartPlace(name: string, env: Env): string {
   return REGISTRY.place(name, env);
 }
 
-/** @returns null unless an enabled systemd unit of that name starts this installation, with this state directory. */
+/**
+ * Returns the path of the named systemd unit if it is enabled and starts this installation with this state directory;
+ * otherwise null.
+ */
 export function ownUnitPath(name: string, env: Env): string | null {
   const text = SYSTEM === 'linux' && orNull(() => readFileSync(unitSymlink(name, env), 'utf8'));
   return text && isUnitOf(text, thisProgram(), env.XDG_STATE_HOME) ? systemd.place(name, env) : null;
@@ -150,7 +155,8 @@ export function installAutostart(
 
 /**
  * Makes the entry of a daemon or a server start another installation of `mt`.
- * @returns whether there is one. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
+ * @returns whether the entry exists.
+ * @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
  */
 export function repointAutostart(name: string, program: readonly string[], env: Env): boolean {
   if (!REGISTRY.has(name, env)) return false;
@@ -158,7 +164,7 @@ export function repointAutostart(name: string, program: readonly string[], env: 
   return true;
 }
 
-/** @returns whether there was one. @throws MtError PERMISSION */
+/** Removes an autostart entry. @returns whether it existed. @throws MtError PERMISSION */
 export function removeAutostart(name: string, env: Env): boolean {
   if (!REGISTRY.has(name, env)) return false;
   explaining(`${REGISTRY.place(name, env)} cannot be removed`, () => REGISTRY.remove(name, env));
@@ -168,7 +174,7 @@ export function removeAutostart(name: string, env: Env): boolean {
 /** The command that makes an entry run at boot, without a login; null if this system has none. */
 export const BEFORE_LOGIN_COMMAND: string | null = SYSTEM === 'linux' ? 'loginctl enable-linger' : null;
 
-/** The running executable and, unless it is the single one, its script. */
+/** Returns the running executable and, unless that is the single executable, its script. */
 export function thisProgram(): string[] {
   // Homebrew removes the directory of a version at the next upgrade, and keeps a symlink to the current one.
   const linked = process.execPath.replace(/\/Cellar\/(node[^/]*)\/[^/]+\//, '/opt/$1/');
@@ -176,13 +182,18 @@ export function thisProgram(): string[] {
   return IS_SINGLE ? [executable] : [executable, realpathSync(process.argv[1]!)];
 }
 
-/** The launcher, if it is installed beside the single executable. That alone would open a console window. */
+/**
+ * Substitutes the Windows launcher, if it is installed, for the single executable, which would open a console window.
+ */
 function withoutConsole(program: readonly string[]): readonly string[] {
   const launcher = join(dirname(program[0]!), LAUNCHER_NAME);
   return program.length === 1 && existsSync(launcher) ? [launcher] : program;
 }
 
-/** `reg query` prints in the console's code page, which lacks many letters. An export is in UTF-16. */
+/**
+ * Reads a value of the Run key through `reg export`, which writes UTF-16. `reg query` prints in the console's code
+ * page, which lacks many letters.
+ */
 function readRunValue(name: string, env: Env): string {
   const file = join(stateDir(env), 'run-key.reg');
   try {
@@ -221,7 +232,7 @@ function runTool(command: string, args: readonly string[], env: Env): boolean {
   );
 }
 
-/** @returns whether the text has changed. */
+/** Applies `edit` to a file's text. @returns whether the text has changed. */
 function editFile(path: string, edit: (text: string) => string): boolean {
   const before = readFileSync(path, 'utf8');
   const after = edit(before);

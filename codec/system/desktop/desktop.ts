@@ -37,7 +37,9 @@ export function openBrowser(url: string): void {
   child.unref();
 }
 
-/** Each takes the text from the environment or as an argument, never as a part of its script. */
+/**
+ * Each system's notification command. The text is passed in the environment or as an argument, never inside a script.
+ */
 const NOTIFIERS = {
   linux: (text: string) => ['notify-send', '--app-name=mini-torrent', '--', 'mini-torrent', escapeForNotifySend(text)],
   macos: (text: string) => appleScript('display notification (item 1 of argv) with title "mini-torrent"', text),

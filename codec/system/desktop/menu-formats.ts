@@ -8,7 +8,7 @@ export const LAUNCHER_NAME = 'mini-torrent.exe';
 /** What opening a download or a package's menu entry runs. */
 export const INSTALL_AND_OPEN: readonly string[] = ['desktop', 'install', '--open'];
 
-/** See the Desktop Entry Specification. TryExec hides the entry once the program is gone. */
+/** Returns the application's .desktop file (Desktop Entry Specification). TryExec hides it once the program is gone. */
 export function applicationEntry(program: readonly string[], args: readonly string[]): string {
   return `[Desktop Entry]
 Type=Application
@@ -22,7 +22,7 @@ Categories=Network;FileTransfer;
 `;
 }
 
-/** A service menu of KDE's Dolphin. Every file type inherits from application/octet-stream. */
+/** Returns a service menu for KDE's Dolphin. Every file type inherits from application/octet-stream. */
 export function dolphinMenu(program: readonly string[]): string {
   return `[Desktop Entry]
 Type=Service
@@ -40,7 +40,9 @@ Exec=${execValue([...program, 'desktop', 'show'])} %f
 `;
 }
 
-/** A script of GNOME Files, for the first selected file. In a search result, only the variable has its path. */
+/**
+ * Returns a GNOME Files script that shows the first selected file. In a search result, only the variable has its path.
+ */
 export function nautilusScript(program: readonly string[]): string {
   return `#!/bin/sh
 path=$(printf '%s' "$NAUTILUS_SCRIPT_SELECTED_FILE_PATHS" | head -n 1)

@@ -7,13 +7,17 @@ import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
 import { outsideLoginUnit } from './session.ts';
 
-/** @param path absolute. @throws MtError PATH_NOT_FOUND if the system has no program for it. */
+/**
+ * Opens a file in its default app.
+ * @param path absolute.
+ * @throws MtError PATH_NOT_FOUND if the system has no opener.
+ */
 export function openFile(path: string): Promise<void> {
   if (SYSTEM === 'windows') return launch('rundll32', ['url.dll,FileProtocolHandler', path]);
   return launch(SYSTEM === 'macos' ? 'open' : 'xdg-open', [path]);
 }
 
-/** Shows it in the file manager without opening it: on macOS a directory may be an application. */
+/** Shows a path in the file manager without opening it: on macOS a directory may be an application. */
 export function revealFile(path: string): Promise<void> {
   if (SYSTEM === 'windows') return launch('explorer', ['/select,', path]);
   return SYSTEM === 'macos' ? launch('open', ['-R', path]) : launch('xdg-open', [dirname(path)]);

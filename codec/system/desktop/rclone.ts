@@ -9,7 +9,9 @@ import type { Mount, MountRequest, WebDavClient } from './webdav-client.ts';
 
 const POLL_MS = 20;
 const OUTPUT_KEPT = 2_000;
-/** Runs rclone as this very process, and ends it when stdin closes. So a killed `mt mount` takes its mount along. */
+/**
+ * A shell script that execs rclone, and kills it when stdin closes. So the mount does not outlive a killed `mt mount`.
+ */
 const WITH_PARENT = 'exec 3<&0; (read _ <&3; kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
 
 const FLAGS = [
@@ -49,7 +51,10 @@ async function unmount(path: string): Promise<void> {
   await runTool(findFusermount() ?? 'fusermount3', ['-u', '-z', '--', path]);
 }
 
-/** proc(5), mountinfo: the fifth field is the mount point, and the source is the second after the `-`. The last mount is on top. */
+/**
+ * Returns the source of the topmost mount at a path, which is listed last. In mountinfo (proc(5)), the fifth field is
+ * the mount point, and the source is the second after the `-`.
+ */
 async function sourceAt(path: string): Promise<string | null> {
   const table = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
   const unescaped = (field = '') =>
@@ -111,7 +116,10 @@ async function mount({ url, path, source, isFixed, signal }: MountRequest): Prom
   return { ended: exited.then(([code]) => (code === 0 ? null : failure('stopped serving'))), close };
 }
 
-/** From the descriptors and memory maps of the processes that this user can see. Reading those symlinks never enters the mount. */
+/**
+ * Returns the open paths below a mount point, from the descriptors and memory maps of the processes that this user can
+ * see. Reading those symlinks never enters the mount.
+ */
 async function openPaths(mountPoint: string): Promise<ReadonlySet<string>> {
   const prefix = `${mountPoint}/`;
   const paths = new Set<string>();

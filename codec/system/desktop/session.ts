@@ -8,7 +8,7 @@ import { findTool, runTool } from '../base/tools.ts';
 
 type Env = NodeJS.ProcessEnv;
 
-/** What xdg-open and a browser need. systemd quotes an unusual value as `$'…'`, and that is left out. */
+/** Matches the variables that xdg-open and a browser need. Values that systemd quotes as `$'…'` are skipped. */
 const DISPLAY_VARIABLES =
   /^(DISPLAY|WAYLAND_DISPLAY|XAUTHORITY|XDG_CURRENT_DESKTOP|XDG_DATA_DIRS|KDE_SESSION_VERSION)=(?!\$')(.*)$/gm;
 
@@ -18,7 +18,7 @@ export function isAtDesktop(env: Env): boolean {
   return SYSTEM === 'linux' ? hasDisplay(env) : process.stderr.isTTY === true;
 }
 
-/** @returns null if there is no session bus, as on every system but Linux. */
+/** Returns the D-Bus session address; null if there is no session bus, as on every system but Linux. */
 export function sessionBusAddress(env: Env): string | null {
   if (SYSTEM !== 'linux') return null;
   if (env.DBUS_SESSION_BUS_ADDRESS) return env.DBUS_SESSION_BUS_ADDRESS;
@@ -26,7 +26,10 @@ export function sessionBusAddress(env: Env): string | null {
   return directory && existsSync(join(directory, 'bus')) ? `unix:path=${join(directory, 'bus')}` : null;
 }
 
-/** A systemd user unit starts before the desktop, which gives its display to systemd later. This copies it into `env`. */
+/**
+ * Copies the display variables from systemd into `env`. A user unit starts before the desktop, which passes them to
+ * systemd later.
+ */
 export async function adoptDisplay(env: Env): Promise<void> {
   if (SYSTEM !== 'linux' || (hasDisplay(env) && !isInLoginUnit())) return;
   const { output } = await runTool('systemctl', ['--user', 'show-environment']);
@@ -34,8 +37,8 @@ export async function adoptDisplay(env: Env): Promise<void> {
 }
 
 /**
- * Whether restarting a crashed daemon is left to the page's process. Windows restarts nothing that it starts at login.
- * systemd cannot tell the main process of a forking unit that leaves two (GuessMainPID in systemd.service(5)).
+ * Reports whether the page's process must restart a crashed daemon. Windows restarts nothing that it starts at login.
+ * systemd cannot identify the main process of a forking unit that leaves two (GuessMainPID in systemd.service(5)).
  */
 export function mustRestartDaemon(): boolean {
   return SYSTEM === 'windows' || isInLoginUnit();
@@ -46,7 +49,10 @@ export function isInLoginUnit(): boolean {
   return /\/mini-torrent(-[0-9a-f]{8})?\.service$/m.test(orNull(() => readFileSync('/proc/self/cgroup', 'utf8')) ?? '');
 }
 
-/** systemd ends all of a unit's processes with it, so a browser or an editor that we start gets a scope of its own. */
+/**
+ * Wraps a command to run in its own systemd scope. Otherwise, stopping our unit would kill the browser or editor that
+ * we start.
+ */
 export function outsideLoginUnit(command: readonly string[], isInUnit = isInLoginUnit()): readonly string[] {
   const run = isInUnit && existsSync(command[0]!) ? findTool('systemd-run') : null;
   return run ? [run, '--user', '--scope', '--collect', '--quiet', '--', ...command] : command;

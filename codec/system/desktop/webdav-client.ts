@@ -6,12 +6,12 @@ import { runTool } from '../base/tools.ts';
 import { RCLONE } from './rclone.ts';
 
 export interface MountRequest {
-  /** It contains a secret. */
+  /** The WebDAV URL. It contains a secret. */
   readonly url: string;
   readonly path: string;
-  /** For the system's table of mounts, where that does not show the URL. */
+  /** The name in the system's mount table, where that does not show the URL. */
   readonly source: string;
-  /** For file managers. */
+  /** The name that file managers show. */
   readonly label: string;
   /** The tree never changes, so listings may be cached for long. */
   readonly isFixed: boolean;
@@ -25,17 +25,17 @@ export interface Mount {
 }
 
 export interface WebDavClient {
-  /** A mount point is `M:`, not a directory. */
+  /** Whether a mount point is a drive letter such as `M:`, not a directory. */
   readonly usesDriveLetters: boolean;
   /** The paths that programs have open below a mount point. Only for a client that reads an open file with several requests. */
   readonly openPaths: ((mountPoint: string) => Promise<ReadonlySet<string>>) | null;
-  /** What is missing and how to install it; null if nothing is. */
+  /** Returns how to install the missing programs; null if none is missing. */
   missing(): string | null;
-  /** What the system's table of mounts shows at this place; null if nothing is mounted there. */
+  /** Returns the mount table's source for this path; null if nothing is mounted there. */
   sourceAt(path: string): Promise<string | null>;
-  /** Resolves when the drive is there. @throws MtError PERMISSION */
+  /** Mounts the URL, and resolves when the drive is available. @throws MtError PERMISSION */
   mount(request: MountRequest): Promise<Mount>;
-  /** Also while it is in use, or its server has gone. */
+  /** Unmounts the drive, even if it is in use or its server has gone. */
   unmount(path: string): Promise<void>;
 }
 
@@ -71,7 +71,7 @@ const WINDOWS: WebDavClient = {
 
 export const WEBDAV_CLIENT: WebDavClient = { linux: RCLONE, macos: MACOS, windows: WINDOWS }[SYSTEM];
 
-/** For a client whose command returns once the drive is there. */
+/** Mounts with a command that exits once the drive is available. */
 async function mountWith(
   client: WebDavClient,
   { path }: MountRequest,

@@ -1,4 +1,5 @@
-// What a directory gives the files that are created in it. Node cannot read an ACL, so this creates a file and looks at its mode.
+// Finds the mode that a directory gives to new files. Node cannot read an ACL, so this creates a file and reads its
+// mode.
 import { constants, fstatSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
 import { openDescriptor } from '../base/descriptor.ts';
@@ -6,7 +7,10 @@ import { openDescriptor } from '../base/descriptor.ts';
 /** Linux: the file has no name, so it causes no event and no crash leaves it behind. */
 const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
 
-/** The permission bits that the directory's default ACL, or else the umask, allows a new file. null if this system or disk cannot tell. */
+/**
+ * Returns the permission bits that the directory's default ACL, or else the umask, allows a new file. Returns null if
+ * this system or disk does not support the probe.
+ */
 export function modeOfNewFileIn(directory: string): number | null {
   if (process.platform !== 'linux') return null;
   using file = orNull(() => openDescriptor(directory, O_TMPFILE | constants.O_WRONLY, 0o777));

@@ -47,16 +47,16 @@ export async function isOnSystemVolume(
 }
 
 /**
- * Blocks are counted in units of `frsize`; `bsize` is the best size for I/O, which is 256 times as much on virtiofs. Early releases of
- * Node 24 do not report `frsize`.
+ * Returns the unit of statfs's block counts, `frsize`. `bsize` is the best size for I/O, which is 256 times as much on
+ * virtiofs; it is the fallback, since early releases of Node 24 do not report `frsize`.
  */
 export function blockBytesOf({ bsize, frsize }: Pick<StatsFs, 'bsize' | 'frsize'>): number {
   return frsize || bsize;
 }
 
 /**
- * What an unprivileged user can still write.
- * @returns null when the file system does not know its size, as some network and FUSE mounts do not.
+ * Returns the bytes that an unprivileged user can still write; null if the file system reports no size, like some
+ * network and FUSE mounts.
  */
 export function freeBytes(stats: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize' | 'frsize'>): number | null {
   return stats.blocks === 0 ? null : stats.bavail * blockBytesOf(stats);

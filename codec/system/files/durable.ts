@@ -10,15 +10,15 @@ import { errnoOf } from '../base/errno.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
 
-/** Windows flushes only files that are open for writing. */
+/** The flags that open a file for fsync. Windows flushes only files that are open for writing. */
 export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
 /** Whether a directory can be flushed. NTFS keeps a journal of its names. */
 export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';
-/** For SQLite: on macOS, a plain fsync leaves data in the drive's cache. */
+/** SQLite's pragma for durable syncs. On macOS, a plain fsync leaves data in the drive's cache. */
 export const FULL_SYNC = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
 
 const FLUSH_CALLS = ['fsync', 'fdatasync', 'syncfs'];
-/** The file system has no flush, or the file was closed. */
+/** The errors of a flush that was never attempted: the file system does not support it, or the file was closed. */
 const NOT_ATTEMPTED = ['EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF', 'EPERM', 'EACCES', 'EISDIR'];
 /** What `sync` prints for the errors of syncfs(2), with glibc or musl. */
 const SYNCFS_ERRORS = {
@@ -43,7 +43,7 @@ export function syncFileSync(path: string): void {
   fsyncSync(file.fd);
 }
 
-/** New and changed names in the directory `path` survive when this returns. */
+/** Flushes a directory, so that its new and changed names survive a power loss. */
 export function syncDirectorySync(path: string): void {
   if (HAS_DIRECTORY_SYNC) syncFileSync(path);
 }

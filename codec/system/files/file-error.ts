@@ -3,7 +3,7 @@
 import { MtError } from '../../errors.ts';
 import { errnoOf, isOutOfSpace } from '../base/errno.ts';
 
-/** @param what failed, as the start of a sentence. */
+/** Converts a file operation's error to an MtError. @param what the failure, as the start of a sentence. */
 export function fileError(cause: unknown, what: string): unknown {
   if (cause instanceof MtError) return cause;
   const code = errnoOf(cause) || 'unknown error';

@@ -31,7 +31,7 @@ export function mountPoints(): Set<string> {
 /** How processes have a file open. */
 export interface OpenFile {
   readonly isWriting: boolean;
-  /** One of them holds a write lock on it, or on a part of it. */
+  /** Some process holds a write lock on the file, or on a part of it. */
   readonly isLocked: boolean;
 }
 
@@ -42,14 +42,15 @@ export interface OpenFiles {
 }
 
 /**
- * The files that the other processes of this user have open now, by device and inode, so under any name and mount.
- * null if this system cannot tell.
+ * Returns the files that this user's other processes have open now. Lookup is by device and inode, so it works under
+ * any name and mount. Returns null on a system without /proc.
  */
 export function openFiles(): OpenFiles | null {
   if (!CAN_HOLD) return null;
   const byInode = new Map<string, (OpenFile & { link: string })[]>();
   for (const link of otherHandles()) {
-    // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
+    // proc_pid_fdinfo(5). Unlike stat, it queries no file system, which might hang or be served by this very process.
+    // `ino` needs Linux 5.14.
     const info = orNull(() => readFileSync(link.replace('/fd/', '/fdinfo/'), 'latin1')) ?? '';
     const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
     const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
@@ -72,7 +73,7 @@ export function openFiles(): OpenFiles | null {
   };
 }
 
-/** The links in /proc for the handles of other processes, as far as this user may see them. */
+/** Returns the /proc symlinks of other processes' descriptors, as far as this user may see them. */
 export function otherHandles(): string[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
   return pids.flatMap((pid) =>
@@ -80,7 +81,9 @@ export function otherHandles(): string[] {
   );
 }
 
-/** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */
+/**
+ * Sets a directory's hidden attribute on Windows, where a leading dot hides nothing. A failure is harmless and ignored.
+ */
 export function hideDirectory(path: string): void {
   if (SYSTEM === 'windows') execFile(systemProgram('attrib'), ['+h', path], { windowsHide: true }, () => {});
 }

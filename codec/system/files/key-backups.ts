@@ -1,5 +1,5 @@
-// Keeps backups that contain the cluster key away from groups: whoever has that key can pose as the trackers. Such a backup is marked in its
-// SQLite header, so that a folder knows it under any name.
+// Keeps backups that contain the cluster key away from groups: whoever has that key can pose as the trackers. Such a
+// backup is tagged in its SQLite header, so that a folder recognises it under any name.
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MtError } from '../../errors.ts';
@@ -12,26 +12,33 @@ export const KEY_BACKUP_ID = 0x4d544b59;
 const SQLITE_MAGIC = 'SQLite format 3\0';
 const ID_OFFSET = 68;
 export const KEY_BACKUP_HEAD_SIZE = ID_OFFSET + 4;
-/** At the top of every synced or kept folder. A watched one has none. */
+/** The metadata directory at the root of every synced or kept folder. A watched folder has none. */
 const FOLDER_MARK = '.mt-kept';
 
-/** @param head a file's first KEY_BACKUP_HEAD_SIZE bytes, or more. */
+/**
+ * Reports whether a file is a backup with the cluster key.
+ * @param head its first KEY_BACKUP_HEAD_SIZE bytes, or more.
+ */
 export function isKeyBackup(head: Uint8Array): boolean {
   if (head.length < KEY_BACKUP_HEAD_SIZE) return false;
   const bytes = Buffer.from(head.buffer, head.byteOffset, KEY_BACKUP_HEAD_SIZE);
   return bytes.readUInt32BE(ID_OFFSET) === KEY_BACKUP_ID && bytes.toString('latin1').startsWith(SQLITE_MAGIC);
 }
 
-/** What such a backup is made of, for a folder that contains the state directory. The paths have no symlinks, and need not exist. */
+/**
+ * Returns the paths of the server's secrets, for a folder that contains the state directory. The paths have no
+ * symlinks, and need not exist.
+ */
 export function serverSecrets(env: NodeJS.ProcessEnv): string[] {
   const state = orNull(() => realpathSync.native(stateDir(env))) ?? stateDir(env);
   return ['cluster.key', 'own-tracker', 'gateway', 'server', 'store'].map((name) => join(state, name));
 }
 
 /**
+ * Refuses a destination for secrets that is inside a synced or watched folder.
  * @param directory absolute. It need not exist.
- * @param roots the folders that the daemon has named, without symlinks.
- * @param what is as secret as such a backup, as the start of a sentence.
+ * @param roots the folders that the daemon has reported, without symlinks.
+ * @param what the secret, as the start of a sentence.
  * @throws MtError INVALID_ARGUMENT
  */
 export function requireOutsideFolders(

@@ -6,7 +6,7 @@ const DEVICE = /^(?:con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²�
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
 const FORBIDDEN = /[<>:"/\\|?*\x00-\x1f]|[. ]$/;
 
-/** Tests one name, not a path. */
+/** Reports whether the system reserves or forbids a name. It takes one name, not a path. */
 export function isRefusedName(name: string, system = SYSTEM): boolean {
   return system === 'windows' && (FORBIDDEN.test(name) || DEVICE.test(name));
 }

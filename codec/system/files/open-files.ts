@@ -15,12 +15,14 @@ export const CAN_UNLINK_OPEN = SYSTEM !== 'windows';
 /** The flags that open a directory as a handle. */
 export const AS_PLACE = constants.O_DIRECTORY | (CAN_HOLD ? O_PATH : constants.O_RDONLY);
 
-/** The path prefix through which node:fs reaches an open directory. Without handle support, its ordinary path. */
+/**
+ * Returns the path prefix through which node:fs reaches an open directory; without handle support, its ordinary path.
+ */
 export function rootOf(fd: number, path: string): string {
   return CAN_HOLD ? `${OPEN_FILES}/${fd}` : path;
 }
 
-/** The current symlink-free path of an open directory. Requires CAN_HOLD. */
+/** Returns the current symlink-free path of an open directory. Requires CAN_HOLD. */
 export async function pathOf(fd: number): Promise<string> {
   return await readlink(rootOf(fd, ''));
 }

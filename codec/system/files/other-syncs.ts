@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** The names that they give their folders, with `/` between names. */
+/** The products' folder names, with `/` as separator. */
 const BY_PATH: readonly (readonly [RegExp, product: string])[] = [
   [/\/OneDrive(?: - [^/]+)?\/|\/Library\/CloudStorage\/OneDrive-/i, 'OneDrive'],
   [/\/Dropbox(?: \([^/]+\))?\/|\/Library\/CloudStorage\/Dropbox/i, 'Dropbox'],
@@ -12,10 +12,13 @@ const BY_PATH: readonly (readonly [RegExp, product: string])[] = [
   [/\/Nextcloud\//, 'Nextcloud'],
   [/\/Library\/CloudStorage\//, 'A cloud service'],
 ];
-/** What they keep at the top of a folder of any name. `.dropbox` is none, because Dropbox's settings in the home directory have that name. */
+/**
+ * The files that the products keep at the root of a folder of any name. `.dropbox` is excluded, because Dropbox's
+ * settings in the home directory have that name.
+ */
 const BY_MARKER = { '.dropbox.cache': 'Dropbox', '.stfolder': 'Syncthing', '.nextcloudsync.log': 'Nextcloud' };
 
-/** The product that seems to sync this directory too. @param path absolute. */
+/** Returns the product that seems to sync this directory too, or null. @param path absolute. */
 export function otherSyncAt(path: string): string | null {
   const named = BY_PATH.find(([pattern]) => pattern.test(`${path.replaceAll('\\', '/')}/`));
   if (named) return named[1];

@@ -13,7 +13,7 @@ export function makePrivateDirectory(path: string): void {
   else if (made !== undefined) closeOnWindows(path, true);
 }
 
-/** The same for a file that was just made. */
+/** Makes a newly created file private. */
 export function makePrivateFile(path: string): void {
   if (HAS_MODES) closeMode(path);
   else closeOnWindows(path, false);
@@ -31,7 +31,7 @@ export function isKeyOpenToOthers(path: string): boolean {
   return isOpenOnWindows(path);
 }
 
-/** The shell command that makes a file or directory private. */
+/** Returns the shell command that makes a file or directory private. */
 export function howToClose(path: string): string {
   const isDirectory = statSync(path).isDirectory();
   return HAS_MODES ? `chmod ${isDirectory ? 700 : 600} ${shellWord(path)}` : closingCommand(path, isDirectory);

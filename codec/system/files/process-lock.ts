@@ -4,7 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../errors.ts';
 import { openDatabase, SQLITE_BUSY, sqliteCodeOf } from './node-sqlite.ts';
 
-/** A waiter tries again after half of this or more, at random, because two that try at the same moment may both fail. */
+/**
+ * The longest pause before a retry. Each pause is random, from half of this, because two simultaneous attempts may both
+ * fail.
+ */
 const LOCK_RETRY_MS = 100;
 
 interface Connection {
@@ -13,14 +16,16 @@ interface Connection {
 }
 
 /**
- * The caller must keep the result: the garbage collector would close the connection, and so release the lock.
- * @param open for a program that has loaded another SQLite already. It must not wait for locks.
- * @returns null if another holds the lock. @throws SQLite's error
+ * Takes the lock without waiting. The caller must keep the result: the garbage collector would close the connection,
+ * and so release the lock.
+ * @param open for a program that has already loaded another SQLite. It must not wait for locks.
+ * @returns null if the lock is held.
+ * @throws SQLite's error
  */
 export function tryLock(path: string, open: (path: string) => Connection = openDatabase): Disposable | null {
   const db = open(path);
   try {
-    // A full disk has no room for a journal.
+    // A full disk has no space for a journal.
     db.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
     return { [Symbol.dispose]: () => void db.close() };
   } catch (error) {
@@ -30,7 +35,11 @@ export function tryLock(path: string, open: (path: string) => Connection = openD
   }
 }
 
-/** @param onBusy is called after each failed attempt, and may throw to give up. @throws MtError INTERRUPTED; SQLite's error */
+/**
+ * Takes the lock, retrying until it is free.
+ * @param onBusy is called after each failed attempt, and may throw to give up.
+ * @throws MtError INTERRUPTED; SQLite's error
+ */
 export async function waitForLock(
   path: string,
   { signal, onBusy }: { signal?: AbortSignal; onBusy?: (attempts: number) => unknown } = {},
@@ -44,7 +53,7 @@ export async function waitForLock(
   throw new MtError('INTERRUPTED', 'Interrupted');
 }
 
-/** It only reads, so two that ask at once do not take each other for a holder. */
+/** Reports whether the lock is held. It only reads, so two concurrent checks do not mistake each other for a holder. */
 export function isLockHeld(path: string): boolean {
   using db = openDatabase(path);
   try {
@@ -56,7 +65,7 @@ export function isLockHeld(path: string): boolean {
   }
 }
 
-/** Node's SQLite gives the number of an error, and better-sqlite3 its name. */
+/** Reports whether an error is SQLITE_BUSY, which Node's SQLite gives by number and better-sqlite3 by name. */
 function isBusy(error: unknown): boolean {
   return sqliteCodeOf(error) === SQLITE_BUSY || String((error as { code?: unknown }).code).startsWith('SQLITE_BUSY');
 }

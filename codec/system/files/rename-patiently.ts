@@ -8,7 +8,7 @@ const PAUSE_MS = 250;
 /** 30 s, since a scanner may send an unknown program to its maker. */
 const ATTEMPTS_MAX = 120;
 
-/** It blocks the thread. @throws the system's error. */
+/** Renames a file, retrying on Windows while it is held open. Blocks the thread. @throws the system's error. */
 export function renamePatiently(from: string, to: string, { system = SYSTEM, rename = renameSync } = {}): void {
   for (let attempt = 1; ; attempt++) {
     try {

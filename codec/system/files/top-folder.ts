@@ -1,5 +1,6 @@
-// The marks that a top folder and the store's directories have on the disk, and the places where a top folder may be. The marker is in a
-// directory named like a folder's private one, so that daemons of every release leave a top folder out of what they publish.
+// The marker of a top folder, the tags of the store's directories, and the rules for a top folder's location. The
+// marker is in a directory named like a folder's private one, so that daemons of every release leave a top folder out
+// of what they publish.
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import * as v from 'valibot';
@@ -14,7 +15,10 @@ const MARKS = '.mt-kept';
 export const TOP_MARKER = `${MARKS}/.top-folder`;
 export const STORED_TAG = `${MARKS}/.stored-group`;
 
-/** `created_at` null: restored, and of whichever group has this id when the store first sees it. */
+/**
+ * The tag of a stored directory. `created_at` is null after a restore: the directory then belongs to whichever group
+ * has this id when the store first sees it.
+ */
 const tagSchema = v.object({ group_id: idSchema, created_at: v.nullable(countSchema) });
 export type StoredTag = v.InferOutput<typeof tagSchema>;
 
@@ -22,12 +26,15 @@ export function hasTopMarker(directory: string): boolean {
   return existsSync(join(directory, TOP_MARKER));
 }
 
-/** @throws NodeJS.ErrnoException */
+/** Writes a top folder's marker. @throws NodeJS.ErrnoException */
 export function markTopFolder(directory: string): void {
   writeMark(directory, TOP_MARKER, '');
 }
 
-/** Says whose files a directory has. The store adopts no directory without it. @throws NodeJS.ErrnoException */
+/**
+ * Records which group a directory's files belong to. The store adopts no directory without this tag.
+ * @throws NodeJS.ErrnoException
+ */
 export function tagStoredDirectory(directory: string, { group_id, created_at }: StoredTag): void {
   writeMark(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
 }
@@ -42,8 +49,9 @@ export function storedTagOf(directory: string): StoredTag | null {
 }
 
 /**
+ * Refuses a top folder that is or contains the home directory, or is inside a folder.
  * @param directory absolute. It need not exist.
- * @param roots the folders that the daemon has named, without symlinks.
+ * @param roots the folders that the daemon has reported, without symlinks.
  * @throws MtError INVALID_ARGUMENT
  */
 export function requireTopPlace(directory: string, roots: readonly string[], home: string): void {
@@ -63,12 +71,12 @@ export function requireTopPlace(directory: string, roots: readonly string[], hom
   }
 }
 
-/** A folder has a directory there that is named after its group. */
+/** Reports whether the directory is a folder's root, whose `.mt-kept` has a directory named after its group. */
 function hasFolderMarks(directory: string): boolean {
   return (orNull(() => readdirSync(join(directory, MARKS))) ?? []).some((name) => !name.startsWith('.'));
 }
 
-/** Without symlinks, as far as it exists. */
+/** Resolves the symlinks in the part of a path that exists. */
 function resolved(path: string): string {
   if (path === dirname(path)) return path;
   return orNull(() => realpathSync.native(path)) ?? join(resolved(dirname(path)), basename(path));

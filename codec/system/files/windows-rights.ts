@@ -20,7 +20,7 @@ export function closeOnWindows(path: string, isDirectory: boolean): void {
   if (!isInProfile) icacls(closingWords(path, isDirectory));
 }
 
-/** The equivalent command, for error messages. */
+/** Returns the icacls command that makes a path private, for error messages. */
 export function closingCommand(path: string, isDirectory: boolean): string {
   return `icacls ${closingWords(path, isDirectory)
     .map((word) => `"${word}"`)
@@ -42,7 +42,10 @@ export function isOpenOnWindows(path: string): boolean {
   }
 }
 
-/** @param rights in SDDL, such as `D:AI(A;ID;FA;;;SY)(A;ID;0x1200a9;;;BU)`: who is allowed what, each in parentheses. */
+/**
+ * Reports whether an ACL grants access to a group of all users.
+ * @param rights in SDDL, such as `D:AI(A;ID;FA;;;SY)(A;ID;0x1200a9;;;BU)`, with each entry in parentheses.
+ */
 export function isForAll(rights: string): boolean {
   const allowed = rights.matchAll(/\(A;([^;)]*);[^;)]*;[^;)]*;[^;)]*;([^;)]+)\)/g);
   // IO (inherit only) applies to the directory's children, not to itself.

@@ -6,8 +6,8 @@ import { runTool } from '../base/tools.ts';
 import { ownUid } from '../base/users.ts';
 
 /**
- * Whether a process of this user made the connection. Only Linux can tell. Elsewhere this returns true, so the resource
- * must be protected by a secret (`openBrowser` in desktop.ts).
+ * Reports whether a process of this user made the connection. It checks only on Linux, and returns true elsewhere, so
+ * the resource must be protected by a secret (`openBrowser` in desktop.ts).
  */
 export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePort' | 'localPort'>): boolean {
   if (SYSTEM !== 'linux') return true;
@@ -22,7 +22,7 @@ export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePor
   }
 }
 
-/** As `isFromOwnUser`, but macOS is asked too, because it shows every user the URL of a mount. */
+/** Like `isFromOwnUser`, but also checks on macOS, which shows a mount's URL to every user. */
 export async function isOwnConnection(socket: Pick<Socket, 'remotePort' | 'localPort'>): Promise<boolean> {
   if (SYSTEM !== 'macos') return isFromOwnUser(socket);
   const { remotePort, localPort } = socket;
@@ -30,7 +30,10 @@ export async function isOwnConnection(socket: Pick<Socket, 'remotePort' | 'local
   return output.split('\n').includes(`n127.0.0.1:${remotePort}->127.0.0.1:${localPort}`);
 }
 
-/** Columns: number, local and remote address, state, queues, timer, retransmits, uid. Ports are in hex. */
+/**
+ * Returns the uids of the sockets between two ports, from /proc/net/tcp. Columns: number, local and remote address,
+ * state, queues, timer, retransmits, uid. Ports are in hex.
+ */
 function makersOf(table: string, from: number, to: number): number[] {
   const isAt = (address: string | undefined, port: number) =>
     Number.parseInt(address?.split(':')[1] ?? '', 16) === port;

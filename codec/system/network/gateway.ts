@@ -25,7 +25,10 @@ export async function defaultGateway(): Promise<string | null> {
   }
 }
 
-/** Columns: interface, destination, gateway, flags, two counts, metric, mask. Addresses are in hex, in host byte order. */
+/**
+ * Finds the default gateway in /proc/net/route. Columns: interface, destination, gateway, flags, two counts, metric,
+ * mask. Addresses are in hex, in host byte order.
+ */
 export function inRoutes(table: string): string | null {
   const routers = table.split('\n').flatMap((line) => {
     const [, destination, gateway, flags, , , metric, mask] = line.trim().split(/\s+/);

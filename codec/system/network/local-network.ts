@@ -1,10 +1,14 @@
-// Since version 15, macOS asks before a program may use the local network, and asks anew for one that launchd starts (Apple's TN3179).
+// Since version 15, macOS prompts before a program may use the local network, and again for one that launchd starts
+// (Apple's TN3179).
 import { BlockList, isIP } from 'node:net';
 import { SYSTEM } from '../base/kind.ts';
 
 export const ASKS_FOR_LOCAL_NETWORK = SYSTEM === 'macos';
 
-/** A refusal looks like a missing route. So does a computer that is off, so this cannot be certain. */
+/**
+ * Reports whether a dial may have failed for lack of that permission. A denial looks like a missing route, as does a
+ * computer that is off, so this cannot be certain.
+ */
 export function mayBeRefusedLocally({ code, address = '' }: { code?: string | undefined; address?: string }): boolean {
   if (!ASKS_FOR_LOCAL_NETWORK || code !== 'EHOSTUNREACH' || isIP(address) === 0) return false;
   const local = new BlockList();

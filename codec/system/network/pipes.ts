@@ -36,7 +36,10 @@ export function notePipe(socket: string, pipe: Pipe): void {
   replaceFileSync(path, JSON.stringify(pipe));
 }
 
-/** @throws NodeJS.ErrnoException: ENOENT if no daemon has written the file, EINVAL if it has other content. */
+/**
+ * Reads the pipe's name and key.
+ * @throws NodeJS.ErrnoException: ENOENT if no daemon has written the file, EINVAL if it has other content.
+ */
 export function readPipe(socket: string): Pipe {
   const text = readFileSync(noteOf(socket), 'utf8');
   try {
@@ -55,7 +58,7 @@ export function forgetPipe(socket: string): void {
   rmSync(noteOf(socket), { force: true });
 }
 
-/** The answer to a challenge, which proves knowledge of the key. */
+/** Returns the HMAC of a challenge, which proves knowledge of the pipe's key. */
 export function proofOf({ key }: Pipe, challenge: string): string {
   return createHmac('sha256', key).update(challenge).digest('hex');
 }

@@ -24,7 +24,7 @@ export interface PackageCheck {
   readonly problem: MtError | null;
 }
 
-/** For a directory that a person has just named. @throws MtError INVALID_ARGUMENT */
+/** Throws the first fault of a package directory that a user has just named. @throws MtError INVALID_ARGUMENT */
 export async function requireIntact(directory: PackageDirectory): Promise<void> {
   const { problem } = await directory.check();
   if (problem) throw problem;
@@ -87,7 +87,7 @@ export class PackageDirectory {
     return sha256;
   }
 
-  /** Without O_NONBLOCK, opening a named pipe would wait for ever. */
+  /** Opens a file of the directory. Without O_NONBLOCK, opening a named pipe would block for ever. */
   #open(name: string): Promise<FileHandle> {
     return open(join(this.#path, name), constants.O_RDONLY | constants.O_NONBLOCK);
   }
@@ -108,7 +108,7 @@ function stampOf({ ino, size, mtimeMs, ctimeMs }: Stats): string {
   return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
 }
 
-/** Each chunk is valid until the next one is read. */
+/** Yields a file's range in chunks, each valid until the next is read. */
 async function* chunksOf(handle: FileHandle, first: number, length: number): AsyncGenerator<Buffer> {
   const buffer = Buffer.alloc(CHUNK_SIZE);
   for (let done = 0; done < length; done += CHUNK_SIZE) {

@@ -15,17 +15,20 @@ import { stateDir } from '../base/places.ts';
 import { CAN_HOLD, rootOf } from '../files/open-files.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 
-/** The single executable has each as the asset `NAME.node`. */
+/** The addons in the single executable, each as the asset `NAME.node`. */
 const EMBEDDED = ['sqlite', 'koffi'] as const;
 type Embedded = (typeof EMBEDDED)[number];
 
-/** Koffi's addon for a platform. Each is an optional dependency, which npm installs only on that platform. */
+/**
+ * Returns the package and path of Koffi's addon for a platform. Each is an optional dependency, which npm installs only
+ * on that platform.
+ */
 export function ffiAddonOf(system: 'linux' | 'windows', processor: string): { package: string; path: string } {
   const platform = system === 'windows' ? 'win32' : 'linux';
   return { package: `@koromix/koffi-${platform}-${processor}`, path: `${platform}_${processor}/koffi.node` };
 }
 
-/** Koffi, which calls the system's functions. @throws if it is not installed, as on macOS. */
+/** Loads Koffi, the library for native calls. @throws if it is not installed, as on macOS. */
 export function loadFfi(): typeof Koffi {
   if (IS_SINGLE) return loadEmbedded('koffi') as typeof Koffi;
   const require = createRequire(join(import.meta.dirname, '/'));
@@ -52,7 +55,7 @@ export function loadEmbedded(name: Embedded): unknown {
   throw refusal;
 }
 
-/** The file is unlinked before it is loaded, so nobody can replace it and nothing is left behind. */
+/** Loads an addon from a temporary file that is unlinked first, so nobody can replace it and nothing is left behind. */
 function loadUnnamed(name: Embedded, code: Buffer, folder: string): unknown {
   const path = join(folder, `mt-${randomUUID()}.node`);
   const fd = openSync(path, 'wx', 0o600);
@@ -70,8 +73,8 @@ function loadUnnamed(name: Embedded, code: Buffer, folder: string): unknown {
 }
 
 /**
- * Windows cannot delete a loaded library, so the file stays in the user's profile and is compared before each use.
- * @returns its path.
+ * Writes an addon into the user's profile, and returns its path. Windows cannot delete a loaded library, so the file
+ * stays and is compared before each use.
  */
 function storeAddon(name: Embedded, code: Buffer): string {
   const folder = join(stateDir(process.env), 'code');

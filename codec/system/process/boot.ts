@@ -1,4 +1,4 @@
-// Identifies the current boot, so that a program can tell whether its unsynced writes may have been lost.
+// Identifies the current boot, so that a program can detect that its unsynced writes may have been lost.
 
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -12,7 +12,7 @@ const BOOT_MS_MIN = 10_000;
 
 let known: Buffer | undefined;
 
-/** 16 bytes, the same until the next boot. */
+/** Returns 16 bytes that stay the same until the next boot. */
 export function bootId(): Buffer {
   known ??= readBootId();
   return known;

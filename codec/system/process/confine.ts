@@ -9,7 +9,7 @@ import { O_PATH } from '../files/open-files.ts';
 import { type Libc, loadLibc } from './libc.ts';
 import { systemCallFilter } from './system-call-filter.ts';
 
-/** Whether this kind of system has the means. A given computer may still lack them. */
+/** Whether this operating system supports confinement. A given kernel may still lack it. */
 export const MAY_CONFINE = process.platform === 'linux';
 
 /** Programs and libraries. Not all of /usr, because /usr/local/etc and /usr/local/var may hold keys. */
@@ -36,15 +36,19 @@ const VERSIONS_WITH_NEW_RIGHT = [2, 3, 5, 9];
 const PRCTL = { setNoNewPrivileges: 38, setSeccomp: 22, modeFilter: 2 } as const;
 
 const RUN = ACCESS.execute | ACCESS.readFile | ACCESS.readDirectory;
-/** Regular files only. A symlink there would lead the unconfined reader of the result to any other file. */
+/**
+ * The rights in the working directory: regular files only. A symlink there would lead the unconfined reader of the
+ * result to any other file.
+ */
 const WORK =
   ACCESS.readFile | ACCESS.readDirectory | ACCESS.writeFile | ACCESS.truncate | ACCESS.makeFile | ACCESS.removeFile;
 const OF_FILE = ACCESS.execute | ACCESS.readFile | ACCESS.writeFile | ACCESS.truncate;
 
 /**
+ * Confines this process, and execs the command.
  * @param command the program's full path, and its arguments.
- * @param directory the only one in which it may write.
- * @throws Error that says why this computer cannot confine it. The program has not run then.
+ * @param directory the only directory in which it may write.
+ * @throws Error with the reason why this computer cannot confine it. The program has not run then.
  */
 export function execConfined(command: readonly [string, ...string[]], directory: string): never {
   const libc = loadLibc();

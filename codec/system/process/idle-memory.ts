@@ -6,11 +6,20 @@ import { orNull } from '../../or-null.ts';
 import { limitFreeHeap, trimHeap } from './malloc.ts';
 
 const CHECK_MS = 10_000;
-/** Of one core. A collection pauses the process for up to a few tenths of a second, which must delay no transfer. */
+/**
+ * The share of one core up to which the process counts as idle. A collection pauses it for up to a few tenths of a
+ * second, which must delay no transfer.
+ */
 const IDLE_SHARE_MAX = 0.02;
-/** Since the last time. This much is always worth the collection, and reading and compiling again what it drops. */
+/**
+ * The growth since the last collection that always justifies another, including reading and compiling again what it
+ * drops.
+ */
 const LARGE_GROWTH_BYTES = 12 * 2 ** 20;
-/** This much is worth it once the process has used WORK_PER_COLLECTION times the last collection's CPU time. */
+/**
+ * The growth that justifies a collection once the process has used WORK_PER_COLLECTION times the last collection's CPU
+ * time.
+ */
 const SMALL_GROWTH_BYTES = 2 * 2 ** 20;
 const WORK_PER_COLLECTION = 10;
 
@@ -31,7 +40,7 @@ export interface Usage {
 let databases: Map<Database, DropCaches | undefined> | null = null;
 let collect: Collect | undefined;
 
-/** Call it before any database is opened. */
+/** Starts the periodic check that releases memory. Call it before any database is opened. */
 export function returnMemoryWhenIdle(dropCaches?: DropCaches): void {
   databases = new Map();
   limitFreeHeap();
@@ -42,13 +51,16 @@ export function returnMemoryWhenIdle(dropCaches?: DropCaches): void {
   setInterval(check, CHECK_MS).unref();
 }
 
-/** Its page cache is emptied too. @param dropRows forgets the rows that were decoded from it. */
+/**
+ * Registers a database whose page cache is emptied when the process is idle.
+ * @param dropRows clears the rows that were decoded from it.
+ */
 export function shrinkWhenIdle(database: Database, dropRows?: DropCaches): void {
   for (const other of databases?.keys() ?? []) if (!other.open) databases!.delete(other);
   databases?.set(database, dropRows);
 }
 
-/** @returns the periodic check, which calls `release` when that is due. */
+/** Returns the periodic check, which calls `release` when the process is idle and has grown enough. */
 export function idleCheck(read: () => Usage, release: () => void): () => void {
   let before = read();
   let restingBytes = 0;
@@ -76,7 +88,7 @@ function readUsage(): Usage {
 function returnMemory(): void {
   for (const [database, dropRows] of databases!) {
     dropRows?.();
-    // One that is closed, or busy with an iterator, refuses.
+    // This throws if the database is closed, or busy with an iterator.
     orNull(() => database.pragma('shrink_memory'));
   }
   if (!collect) setFlagsFromString('--expose-gc');

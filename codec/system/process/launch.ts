@@ -1,4 +1,4 @@
-// Tells a start by double-click from one in a terminal or a script.
+// Distinguishes a start by double-click from a start in a terminal or a script.
 
 import { spawnSync } from 'node:child_process';
 import { fstatSync } from 'node:fs';
@@ -6,7 +6,10 @@ import { isatty } from 'node:tty';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
 
-/** Always false on macOS, where the Finder runs an executable in a Terminal window, as if it had been typed. */
+/**
+ * Reports whether a file manager or launcher started this process. Always false on macOS, where the Finder runs an
+ * executable in a Terminal window, as if it had been typed.
+ */
 export function isLaunchedFromDesktop(env: NodeJS.ProcessEnv): boolean {
   if (SYSTEM === 'windows') {
     const filter = ['/FI', `PID eq ${process.ppid}`, '/FO', 'CSV', '/NH'];

@@ -6,7 +6,10 @@ import { loadLibc } from './libc.ts';
 const M_TRIM_THRESHOLD = -1;
 const M_MMAP_THRESHOLD = -3;
 const FREE_TOP_BYTES_MAX = 256 * 1024;
-/** Setting one threshold stops glibc from raising the other. At its initial 128 KiB, each piece's buffer would be mapped anew. */
+/**
+ * The mmap threshold. Setting one threshold stops glibc from raising the other, and at the initial 128 KiB each piece's
+ * buffer would be mapped anew.
+ */
 const MAPPED_BYTES_MIN = 4 * 2 ** 20;
 
 /**
@@ -19,7 +22,7 @@ export function limitFreeHeap(): void {
   mallopt?.(M_TRIM_THRESHOLD, FREE_TOP_BYTES_MAX);
 }
 
-/** Returns the free pages between allocations. */
+/** Releases the free pages between allocations to the system. */
 export function trimHeap(): void {
   orNull(() => loadLibc()?.func('malloc_trim', 'int', ['long'])(0));
 }

@@ -1,4 +1,4 @@
-// Process information and scheduling priority. Where a system does not provide them, the answers are safe defaults.
+// Process information and scheduling priority, with safe defaults where a system does not provide them.
 import { readFileSync, readlinkSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { basename } from 'node:path';
@@ -9,7 +9,7 @@ import { SYSTEM } from '../base/kind.ts';
 const NICENESS = 5;
 const NICENESS_MAX = 19;
 
-/** Whether this process runs and has `word` in its command line. Elsewhere than on Linux, whether it runs. */
+/** Reports whether a process is running and, on Linux, has `word` in its command line. */
 export function isRunning(pid: number, word: string): boolean {
   try {
     if (SYSTEM === 'linux') return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(word);

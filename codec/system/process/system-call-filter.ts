@@ -58,10 +58,13 @@ export const REFUSED_CALLS: Readonly<Record<string, readonly [x64: number, arm64
   userfaultfd: [323, 282],
 };
 
-/** `fchmodat2`, of Linux 6.6. It and all later calls seem not to exist, so libraries use older ones. The calls of x32 are above it too. */
+/**
+ * The number of `fchmodat2` (Linux 6.6). It and all higher calls, including those of x32, fail with ENOSYS, so
+ * libraries fall back to older calls.
+ */
 const FIRST_UNKNOWN_CALL = 452;
 
-/** `audit`: its AUDIT_ARCH in linux/audit.h. `column`: in REFUSED_CALLS. */
+/** The supported processors. `audit`: the AUDIT_ARCH in linux/audit.h. `column`: the index in REFUSED_CALLS. */
 const PROCESSORS: Readonly<Record<string, { readonly audit: number; readonly column: 0 | 1 }>> = {
   x64: { audit: 0xc000_003e, column: 0 },
   arm64: { audit: 0xc000_00b7, column: 1 },
@@ -72,10 +75,10 @@ const OP = { load: 0x20, jumpIfEqual: 0x15, jumpIfAtLeast: 0x35, return: 0x06 } 
 const OFFSET = { call: 0, processor: 4 } as const;
 const VERDICT = { allow: 0x7fff_0000, eperm: 0x5_0001, enosys: 0x5_0026 } as const;
 
-/** A jump skips this many instructions. */
+/** A BPF instruction. `ifTrue` and `ifFalse` are the numbers of instructions that a jump skips. */
 type Instruction = readonly [op: number, ifTrue: number, ifFalse: number, operand: number];
 
-/** @param processor as `process.arch`. @returns null for one whose numbers are not listed. */
+/** Assembles the seccomp filter. @param processor as `process.arch`. @returns null for an unsupported processor. */
 export function systemCallFilter(processor: string): Buffer | null {
   if (!Object.hasOwn(PROCESSORS, processor)) return null;
   const { audit, column } = PROCESSORS[processor]!;

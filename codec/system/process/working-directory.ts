@@ -2,7 +2,7 @@
 // process would keep from being unmounted or, on Windows, renamed, and in which Windows looks for programs and libraries.
 import { orNull } from '../../or-null.ts';
 
-/** @returns a function that goes back. It does nothing if the first directory is gone. */
+/** Changes the working directory. @returns a function that restores the previous directory, if that still exists. */
 export function enterDirectory(path: string): () => void {
   const before = orNull(() => process.cwd());
   process.chdir(path);

@@ -1,4 +1,5 @@
-// Tells whether a program has a file open for writing. Only Linux shows that: by a lease, or else by the handles in /proc.
+// Detects whether a program has a file open for writing. Only Linux shows that: by a lease, or else by the handles in
+// /proc.
 
 import { constants, lstatSync, readlinkSync, statSync } from 'node:fs';
 import { constants as osConstants } from 'node:os';
@@ -16,8 +17,10 @@ const F_UNLCK = 2;
 let fcntl: ((fd: number, command: number, value: number) => number) | undefined;
 
 /**
- * Asks for a read lease, which the kernel refuses while any process has the file open for writing (fcntl(2)). A network disk may refuse
- * every lease. @param fd open for reading only. @returns null if there are no leases, as without Koffi or for another user's file.
+ * Reports whether the kernel refuses a read lease, as it does while any process has the file open for writing
+ * (fcntl(2)). A network disk may refuse every lease.
+ * @param fd open for reading only.
+ * @returns null if leases are unavailable, as without Koffi or for another user's file.
  */
 export function isLeaseRefused(fd: number): boolean | null {
   const libc = CAN_HOLD ? loadLibc() : null;
@@ -30,7 +33,10 @@ export function isLeaseRefused(fd: number): boolean | null {
   return false;
 }
 
-/** Whether one of the listed handles still writes to the file that has this last name. */
+/**
+ * Reports whether one of the listed handles still has a file open for writing. `name` is the last component of its
+ * path.
+ */
 export type WriterSearch = (name: string, file: { readonly dev: bigint; readonly ino: bigint }) => boolean;
 
 /**
@@ -46,7 +52,7 @@ export function listWriters(): WriterSearch | null {
   const byName = Map.groupBy(otherHandles(), lastNameOf);
   return (name, file) => {
     const isWriter = (link: string): boolean => {
-      // proc_pid_fd(5): the link's own mode shows how the file was opened.
+      // proc_pid_fd(5): the symlink's own mode shows how the file was opened.
       if ((lstatSync(link).mode & constants.S_IWUSR) === 0) return false;
       const { dev, ino } = statSync(link, { bigint: true });
       return dev === file.dev && ino === file.ino;
