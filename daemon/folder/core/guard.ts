@@ -123,7 +123,7 @@ export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'bas
 
 /** Whether the group lacks the entry only because this folder has ended the bundle that had it. */
 function completesUnpacking({ path, local, remote, marks }: Row, view: TreeView): boolean {
-  if (remote || marks.owed !== local!.content) return false;
+  if (remote || marks.pendingPart !== local!.content) return false;
   return ancestorsOf(path, view).every((above) => above.remote?.kind !== 'bundle');
 }
 

@@ -21,7 +21,7 @@ import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
 import { letLeave, markCorrupt, share } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
-import type { Progress } from './database/folder-db.ts';
+import type { Progress } from './database/progress.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
 import { Loop } from './round/loop.ts';
@@ -37,7 +37,8 @@ import type { EnginePorts } from './workspace/engine-ports.ts';
 import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
 
-export { checkDatabase, type OfficeDocument, type ScrubCursor } from './database/folder-db.ts';
+export { checkDatabase } from './database/folder-db.ts';
+export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
 export { createDatabase } from './private/inherit.ts';
 export { type FolderStatus, rowOf } from './status.ts';
 export { type FolderView, readRows } from './view.ts';
@@ -383,7 +384,7 @@ export class Engine {
 
   /** Stores values that the folder's database keeps for others. */
   async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
-    await this.#tasks.change(() => Object.assign(this.#space.db.progress, values));
+    await this.#tasks.change(() => this.#space.db.updateProgress(values));
   }
 
   async close(): Promise<void> {

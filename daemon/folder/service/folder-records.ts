@@ -4,6 +4,7 @@ import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from '../../storage/database/store.ts';
 import type { FolderRecord, StoppedFile } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
+import { SETTINGS_FORMAT } from '../rules/settings-format.ts';
 
 interface Row {
   id: string;
@@ -35,12 +36,20 @@ export class FolderRecords {
   /** @param user null: of all users. */
   of(user: string | null): FolderRecord[] {
     return this.#of.all(user).map(({ id, user_id: userId, group_id: groupId, path, inode, settings }) => {
-      return { ...DEFAULT_SETTINGS, ...JSON.parse(settings), id, userId, groupId, path, inode: BigInt(inode) };
+      return {
+        ...DEFAULT_SETTINGS,
+        ...SETTINGS_FORMAT.parse(settings),
+        id,
+        userId,
+        groupId,
+        path,
+        inode: BigInt(inode),
+      };
     });
   }
 
   put({ id, userId, groupId, path, inode, ...settings }: FolderRecord): void {
-    this.#put.run(id, userId, groupId, path, String(inode), JSON.stringify(settings));
+    this.#put.run(id, userId, groupId, path, String(inode), SETTINGS_FORMAT.stringify(settings));
   }
 
   stoppedIn({ id }: FolderRecord): StoppedFile[] {

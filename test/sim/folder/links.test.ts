@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { toHex } from '../../../cluster/state/base/bytes.ts';
 import { isBelow } from '../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
-import type { Progress } from '../../../daemon/folder/engine/database/folder-db.ts';
+import type { Progress } from '../../../daemon/folder/engine/database/progress.ts';
 import type { FolderRecord } from '../../../daemon/folder/rules/settings.ts';
 import { ok } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';

@@ -10,7 +10,7 @@ import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
 import type { Holdings } from '../archive/holdings.ts';
-import type { Effect } from '../database/folder-db.ts';
+import type { Effect } from '../database/progress.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import { ownStateOf } from '../workspace/own-state.ts';
 import { stopSharing } from '../workspace/stop-sharing.ts';
@@ -256,7 +256,7 @@ export class Committer {
     if (token < progress.token) this.#onForgotten();
     else if (progress.token !== 0 && this.#hasTakenOver) throw new FolderCloned();
     else if (progress.token !== 0) this.#hasTakenOver = true;
-    Object.assign(progress, { token, hasStaleClaims: true });
+    this.#space.db.updateProgress({ token, hasStaleClaims: true });
     this.#space.contents.claimAll();
   }
 

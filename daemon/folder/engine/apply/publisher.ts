@@ -26,7 +26,7 @@ import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { freeConflictName } from '../archive/archive.ts';
-import type { Effect } from '../database/folder-db.ts';
+import type { Effect } from '../database/progress.ts';
 import { otherDirectoriesAbove } from '../workspace/former-directories.ts';
 import { noteReplacedAbove, reportingReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';

@@ -5,7 +5,7 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import type { ProtectedFile } from '../database/folder-db.ts';
+import type { ProtectedFile } from '../database/progress.ts';
 import { needsListing } from '../scan/names.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -9,14 +9,13 @@ import {
   isIdentical,
   isSame,
   type Local,
-  type Marks,
   needsPerson,
-  type Problem,
   type Remote,
   type Row,
 } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
 import type { Stat } from '../../ports/disk.ts';
+import { MARKS_FORMAT, PROBLEM_FORMAT } from './formats.ts';
 
 export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
 type Json = string | null;
@@ -137,8 +136,8 @@ export function decodeRow([parent, name, state, baseText, local, remote, marks, 
     local: local === AS_IN_BASE ? base!.local : local ? unpackLocal(JSON.parse(local)) : null,
     remote: remote === AS_IN_BASE ? base!.remote : remote ? unpackRemote(JSON.parse(remote)) : null,
     state,
-    problem: problem ? (JSON.parse(problem) as Problem) : null,
-    marks: marks ? (JSON.parse(marks) as Marks) : {},
+    problem: problem ? PROBLEM_FORMAT.parse(problem) : null,
+    marks: marks ? MARKS_FORMAT.parse(marks) : {},
   };
 }
 
@@ -160,10 +159,11 @@ const COLUMNS: Readonly<Record<string, Column>> = {
     isEqual: (a, b) => a.remote === b.remote && a.base === b.base,
   },
   marks: {
-    encode: ({ marks }) => (Object.values(marks).every((mark) => mark === undefined) ? null : JSON.stringify(marks)),
+    encode: ({ marks }) =>
+      Object.values(marks).every((mark) => mark === undefined) ? null : MARKS_FORMAT.stringify(marks),
     isEqual: (a, b) => a.marks === b.marks,
   },
-  problem: { encode: ({ problem }) => problem && JSON.stringify(problem) },
+  problem: { encode: ({ problem }) => problem && PROBLEM_FORMAT.stringify(problem) },
   woken: { encode: () => null },
   inode: {
     encode: ({ base, local }) => {

@@ -256,7 +256,7 @@ export class Trees implements TreeView {
   }
 
   /** The parts of unpacked bundles that the group still lacks. Reads every row that is not synced. */
-  owed(): Row[] {
+  pendingParts(): Row[] {
     return this.#select(`state <> 'synced' AND base IS NULL AND remote IS NULL AND marks ->> 'owed' IS NOT NULL`);
   }
 

@@ -18,7 +18,7 @@ export function createDatabase(path: string, inheritance: Inheritance): void {
 
 /** The folder's own record of a path stays. */
 export function inherit(db: FolderDb, { keptRules, records, negations, localNegations }: Inheritance): void {
-  Object.assign(db.progress, { negations, localNegations });
+  db.updateProgress({ negations, localNegations });
   db.progress.keptRules = mergeKeptRules([db.progress.keptRules ?? [], keptRules]);
   for (const [kind, some] of Map.groupBy(records, ({ kind }) => kind)) {
     const stored = new PathRecords(db, kind);

@@ -77,7 +77,10 @@ export class PrivateFiles {
     const { progress } = this.#space.db;
     if (progress.rulesOfMarks !== rules.key) this.revise(liftedBy(rules, progress));
     progress.rulesOfMarks = rules.key;
-    Object.assign(progress, { negations: rules.negationsOf('group'), localNegations: rules.negationsOf('local') });
+    this.#space.db.updateProgress({
+      negations: rules.negationsOf('group'),
+      localNegations: rules.negationsOf('local'),
+    });
     this.#rules = rules;
     const former = (progress.formerRules ?? []).map((group) => rules.withGroupRules(group));
     this.lookBack.formerRules = former.filter(({ usesGitignore }) => usesGitignore);

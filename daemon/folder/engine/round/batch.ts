@@ -160,7 +160,7 @@ class Batch {
       }
       throw new Error(`the reconciler does not come to rest at ${path}`);
     });
-    this.#hasStalePart ||= space.stale.size > staleCount && space.trees.get(path).marks.owed !== undefined;
+    this.#hasStalePart ||= space.stale.size > staleCount && space.trees.get(path).marks.pendingPart !== undefined;
   }
 
   /** @returns whether the row is to be reconciled again at once. */

@@ -55,7 +55,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
     if (isForgotten) await distrustGroup(space, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
-    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
+    db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
     const isFirstOfLoad = since === 0 && after === null;
     if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
       db.progress.revision = 0;
@@ -77,7 +77,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     moveAnchors(space, page.changes, move);
     after = page.next;
     if (after === null) {
-      Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
+      db.updateProgress({ revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
       inferOutcome(space);
       if (db.progress.anchors) followAnchors(space);
       return;
@@ -164,14 +164,13 @@ async function forgetRemote(space: Workspace, directory: string): Promise<void> 
  */
 async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
   const { db, trees, archived, clock } = space;
-  if (isOtherLog) delete db.progress.inDoubt;
-  else if (db.progress.intent) db.progress.inDoubt = db.progress.intent.effects;
-  Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
+  if (isOtherLog) delete db.progress.unconfirmedEffects;
+  else if (db.progress.intent) db.progress.unconfirmedEffects = db.progress.intent.effects;
+  db.updateProgress({ revision: 0, intent: null, applied: 0, reported: '', token: 0 });
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
   space.purgeBacklog.reset();
-  if (isOtherLog)
-    Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
+  if (isOtherLog) db.updateProgress({ hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
   if (isOtherLog) anchorOverRestore(space);
   else anchorSelection(space);
   // A crashed run may have installed files that no row knows yet.

@@ -62,7 +62,7 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
     const base = baseAfterAsking(row, isPast, listedRevision);
     const isNew = !base && !row.remote && row.local?.kind === 'file';
-    trees.update(path, { base, marks: { ...marks, asked: isNew ? row.local!.content : undefined }, state: 'dirty' });
+    trees.update(path, { base, marks: { ...marks, queried: isNew ? row.local!.content : undefined }, state: 'dirty' });
   }
   // After the answers for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {

@@ -10,7 +10,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** Call it once the remote tree is complete. */
 export function inferOutcome(space: Workspace): void {
   const { db, trees } = space;
-  for (const effect of db.progress.inDoubt ?? []) {
+  for (const effect of db.progress.unconfirmedEffects ?? []) {
     const row = trees.get(effect.path);
     if ('from' in effect) {
       const isMoved = row.remote !== null && row.remote.id === trees.get(effect.from).base?.remote.id;
@@ -23,7 +23,7 @@ export function inferOutcome(space: Workspace): void {
     }
     for (const { path, local } of effect.parents ?? []) noteDirectory(space, path, local);
   }
-  delete db.progress.inDoubt;
+  delete db.progress.unconfirmedEffects;
 }
 
 /** Only a base shows that another directory has taken the name since, which must end its links. */

@@ -22,7 +22,7 @@ export function setRemote({ trees }: Workspace, path: string, remote: Remote | n
 /** Whether another computer's file has overtaken a lost one that this folder was about to publish again. It may be an edit of that one. */
 function maySupersede(remote: Remote, row: Row): boolean {
   if (remote.kind !== 'file' || row.local?.kind !== 'file') return false;
-  if (!isLostCopy(row) && (row.base || row.marks.asked !== row.local.content)) return false;
+  if (!isLostCopy(row) && (row.base || row.marks.queried !== row.local.content)) return false;
   return ![row.local, row.remote, row.base?.remote].some((known) => isSame(known, remote));
 }
 

@@ -1,0 +1,28 @@
+// The JSON keys under which a folder's settings are stored in the daemon's database. A released key never changes.
+
+import { storedFormat } from '../../../codec/stored-format.ts';
+import type { OwnSelection } from '../core/selection.ts';
+import type { FolderRecord } from './settings.ts';
+
+export const SELECTION_FORMAT = storedFormat<OwnSelection>({
+  only: 'only',
+  skip: 'skip',
+  pinned: 'pinned',
+  freed: 'freed',
+  awaited: ['awaited', storedFormat({ path: 'path', content: 'content' })],
+});
+
+/** The stored keys of the fields of a record that have no column of their own. */
+export const SETTINGS_FORMAT = storedFormat<Omit<FolderRecord, 'id' | 'userId' | 'groupId' | 'path' | 'inode'>>({
+  mode: 'mode',
+  isActive: 'isActive',
+  isPaused: 'isPaused',
+  selection: ['selection', SELECTION_FORMAT],
+  localRules: 'localRules',
+  isDeep: 'isDeep',
+  groupMadeAt: 'groupMadeAt',
+  keep: ['keep', storedFormat({ roomBytes: 'roomBytes', copies: 'copies', versions: 'versions' })],
+  movingFrom: ['movingFrom', storedFormat({ path: 'path', inode: 'inode', isWhole: 'isWhole' })],
+  isUpgraded: 'isUpgraded',
+  isArrived: 'isArrived',
+});
