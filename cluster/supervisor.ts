@@ -1,8 +1,9 @@
-// Keeps one tracker running, even if its data is damaged. A repair never discards a whole log, and never founds a cluster:
+// Keeps one tracker running, even if its data is damaged. A repair never discards a whole log, and never founds a
+// cluster.
 //
-//   the state is damaged   it is set aside, and the tracker gets another one while it goes on voting (node/standby.ts)
-//   `apply` fails          the same, but only another tracker's state helps; without one the process ends
-//   the log is damaged     the tracker stops voting, and its files stay until a leader of its cluster takes it in as a learner
+// - A damaged state is moved aside, and the tracker gets a new one while it keeps voting (node/standby.ts).
+// - If `apply` fails, only another tracker's state can replace it. Without one, the process exits.
+// - With a damaged log the tracker stops voting. Its files stay until a leader of its cluster admits it as a learner.
 
 import { MtError } from '../codec/errors.ts';
 import { currentMembers } from './node/replication/roster.ts';
@@ -14,7 +15,7 @@ import { isDamage } from './persistence/database.ts';
 import { NoStateError } from './persistence/load-state.ts';
 import { StateDamageError } from './state/storage/database.ts';
 
-/** In one run: a rebuild from the log, then a copy from another tracker. A disk that damages that one too needs a person. */
+/** State repairs per run: a rebuild from the log, then a copy from another tracker. Further damage needs a person. */
 const STATE_REPAIRS_MAX = 2;
 
 type Repair = Pick<TrackerConfig, 'stateLoss' | 'logLoss'>;
@@ -76,10 +77,13 @@ export class Supervisor {
     });
   }
 
-  /** @param error null after a repair. */
+  /**
+   * Restarts the tracker with the repair that the error needs, or gives up.
+   * @param error null after a completed repair.
+   */
   #restart(tracker: Tracker, error: unknown): void {
     if (this.#stopped || tracker !== this.#tracker) return;
-    // A tracker in standby has looked for a way past its failed entry already.
+    // A tracker in standby has already tried to get past its failed entry.
     const isRepairable = isDamage(error) || (error instanceof ApplyError && tracker.engine !== null);
     if (error !== null && !isRepairable) return this.#giveUp(error);
     this.#tracker = null;
@@ -94,7 +98,7 @@ export class Supervisor {
     else this.#ready.reject(error);
   }
 
-  /** @throws the error, or an explanation of it, if it cannot be repaired. */
+  /** Returns the repair for an error. @throws the error, or an explanation of it, if it cannot be repaired. */
   #repairFor(error: unknown): Repair {
     if (error instanceof ApplyError) {
       this.#config.log.error({ err: error }, error.message);
@@ -114,7 +118,10 @@ export class Supervisor {
     return this.#stateRepairCount === 1 ? { cause: 'damage', error } : { cause: 'bug', error: reproduced };
   }
 
-  /** The cluster's size is that of the log. The tracker file counts only when the log cannot tell. */
+  /**
+   * Plans the repair of a damaged log, or throws if there is no other member. Members come from the log, or from the
+   * tracker file if that is unreadable.
+   */
   #loseLog(error: Error): LogLoss {
     const { dataDir, addresses, number } = this.#config;
     const { clusterId, membership } = salvage(dataDir);

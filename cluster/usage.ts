@@ -18,7 +18,7 @@ function fill(start: string, text: string, indent: number): string {
   return lines.join('\n');
 }
 
-/** @param name of the table. */
+/** Returns a subcommand's help text. @param name a key of SUBCOMMANDS. */
 export function subcommandHelp(name: string): string {
   const { usage, summary, details = [] } = SUBCOMMANDS[name]!;
   const text = [summary, ...details].map((paragraph) => fill('', paragraph, 0)).join('\n\n');

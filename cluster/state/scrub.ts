@@ -42,7 +42,7 @@ export class Scrub {
   }
 }
 
-/** A whole pass. @returns the number of rows. @throws StateDamageError */
+/** Runs a complete scrub. @returns the number of rows. @throws StateDamageError */
 export function scrubAll(state: State): number {
   const scrub = new Scrub(state);
   while (scrub.step(2_000));

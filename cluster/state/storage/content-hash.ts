@@ -1,12 +1,13 @@
 /**
- * A hash of the whole content that is kept up to date record by record: the sum of the hashes of all rows, so it depends neither on
- * their order nor on how the state came about. A replay from zero, a conversion and a running node agree at the same index, or differ.
+ * An incrementally updated hash of all records: the sum of the hashes of their rows, so it depends neither on their
+ * order nor on how the state was reached. A full replay, a conversion and a running node can thus be compared at the
+ * same index.
  *
- * Two lanes of 32 bits, added modulo 2^32: it is there to find bugs and bad memory, not to withstand forgery (trackers trust each
- * other), and must cost a fraction of a microsecond. stateHash (state.ts) puts SHA-256 over it.
+ * It has two 32-bit lanes, added modulo 2^32. It detects bugs and bad memory, not forgery (trackers trust each other),
+ * and must cost a fraction of a microsecond. stateHash (state.ts) applies SHA-256 to it.
  */
 
-/** One record, flat: what is stored and what is hashed. The first number tells the table. */
+/** A record as a flat array, as it is stored and hashed. The first number identifies the table. */
 export type Row = readonly (string | number | boolean | null)[];
 
 /** Checksums have 48 bits, so that SQLite stores one in six bytes and the sum of two is exact. */
@@ -48,7 +49,10 @@ const { charCodeAt } = String.prototype;
 let laneA = 0;
 let laneB = 0;
 
-/** Multiply and xor by 32-bit primes, then Murmur3's finaliser; types and lengths are mixed in, so fields cannot run into each other. */
+/**
+ * Hashes a row's fields into `laneA` and `laneB`: xor and multiply by 32-bit primes, then Murmur3's finaliser. Types
+ * and lengths are mixed in to keep fields apart.
+ */
 function mix(row: readonly unknown[], start: number, end: number): void {
   let a = 0x9e3779b9 | 0;
   let b = 0x85ebca6b | 0;

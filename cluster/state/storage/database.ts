@@ -8,7 +8,7 @@ export type Parameter = string | number | Uint8Array | null;
 
 export interface Statement {
   run(parameters: readonly Parameter[]): { readonly lastInsertRowid: number | bigint };
-  /** Each row is the array of its columns. */
+  /** Returns all rows, each as an array of its columns. */
   all(parameters: readonly Parameter[]): unknown[][];
 }
 
@@ -25,7 +25,7 @@ export class StateDamageError extends Error {
   }
 }
 
-/** Ends a query whose last parameter is a row count. SQLite would compile a plain `LIMIT ?` again for every value. */
+/** A LIMIT clause that takes the query's last parameter. SQLite would recompile a plain `LIMIT ?` for every value. */
 export const LIMIT = 'LIMIT ? + 0';
 
 const MAY_SORT_DIFFERENTLY = /[\udbff\ue000-\uffff]/;
@@ -34,8 +34,9 @@ const ESCAPE = '\u{10ffff}';
 const ESCAPED = /\u{10ffff}([\s\S])/gu;
 
 /**
- * A name as it is stored. SQLite orders text by code point, but listings and the hash of a named snapshot are ordered by UTF-16 code unit,
- * where U+E000 to U+FFFF follow the supplementary planes. A prefix of U+10FFFF gives these characters that place.
+ * Encodes a name for storage, so that SQLite sorts it by UTF-16 code unit, like listings and a named snapshot's hash.
+ * SQLite orders by code point, so U+E000 to U+FFFF get the prefix U+10FFFF, which puts them after the supplementary
+ * planes.
  */
 export function storedName(name: string): string {
   if (!MAY_SORT_DIFFERENTLY.test(name)) return name;

@@ -1,6 +1,6 @@
 // The rows of a table that were written last, by rowid. A new file's row is read back for each member's download and claim.
 
-/** In each of two generations: several commits, in about 2 MiB. */
+/** Rows in each of the two generations: enough for several commits, in about 2 MiB. */
 const ROWS_MAX = 4_096;
 
 export class RecentRows<Row extends { readonly rowid: number }> {

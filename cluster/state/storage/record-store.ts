@@ -1,6 +1,7 @@
-// Stores the records that also stay in memory: accounts, groups, sessions and whatever else does not grow with the number of files. A change
-// only marks its record. Marked records are hashed when a digest is needed and written when the state is saved or many are marked, so a
-// record that changes a thousand times, or a reply that is acknowledged at once, costs SQLite one write or none.
+// Persists the records that also stay in memory: accounts, groups, sessions and whatever else does not grow with the
+// number of files. A change only marks its record dirty. Dirty records are hashed when a digest is needed, and written
+// at a save or when there are many. So a record that changes a thousand times, or a reply that is acknowledged at once,
+// costs SQLite at most one write.
 import { ContentHash, type Row } from './content-hash.ts';
 import { StateDamageError } from './database.ts';
 import type { Storage } from './storage.ts';
@@ -13,17 +14,17 @@ export abstract class StateRecord {
 
   abstract row(): Row;
 
-  /** What counts toward the digest. */
+  /** Returns the fields that count toward the digest. */
   hashedRow(): Row {
     return this.row();
   }
 
-  /** True while it holds nothing that is worth a row. */
+  /** Whether the record has only default values, and so needs no row. */
   get isBlank(): boolean {
     return false;
   }
 
-  /** Of its saved row; null if it has none. Only the store uses it. */
+  /** The receipt of the record's saved row, or null. For `RecordStore` only. */
   get receipt(): Receipt | null {
     return this.#rowid === 0 ? null : { rowid: this.#rowid, checksum: this.#checksum, digest: 0 };
   }
@@ -34,7 +35,10 @@ export abstract class StateRecord {
   }
 }
 
-/** Writing this many takes about 15 ms. With fewer, a busy client's record would be written again and again. */
+/**
+ * The most dirty records, which take about 15 ms to write. With fewer, a busy client's record would be written
+ * repeatedly.
+ */
 const UNSAVED_MAX = 4_096;
 const WRITTEN_AT_ONCE = 256;
 /** A load reads, and parses, this many rows with one call. */
@@ -64,7 +68,10 @@ export class RecordStore {
     this.#table = storage.table(RECORDS);
   }
 
-  /** Meanwhile no change is tracked, so a loader must change no stored field of another record. */
+  /**
+   * Whether `load` is running. Changes are not tracked then, so a loader must not change another record's stored
+   * fields.
+   */
   get isLoading(): boolean {
     return this.#isLoading;
   }
@@ -86,7 +93,7 @@ export class RecordStore {
     this.#unsaved.add(record);
   }
 
-  /** Must be called before the record changes, in the same command. */
+  /** Marks a record dirty. Call it before changing the record, in the same command. */
   update(record: StateRecord): void {
     if (this.#isLoading) return;
     if (!this.#unhashed.has(record) && !record.isBlank) this.#hash.subtract(record.hashedRow());
@@ -106,7 +113,7 @@ export class RecordStore {
     this.#write(this.#unsaved.size);
   }
 
-  /** After a command: writes the records that were marked first, if many are. A save then has few left, and stalls nobody. */
+  /** Writes the oldest dirty records if there are many, so that the next save is short. Runs after each command. */
   limitUnsaved(): void {
     if (this.unsavedCount > UNSAVED_MAX) this.#write(WRITTEN_AT_ONCE);
   }

@@ -4,7 +4,10 @@ import { compareText } from '../base/ordered.ts';
 const FIRST_PAGE_ROWS = 32;
 const PAGE_ROWS_MAX = 512;
 
-/** @param fetch returns at most `limit` rows that follow `last`, or the first ones. */
+/**
+ * Yields all rows of a query, in pages of growing size.
+ * @param fetch returns at most `limit` rows after `last`, or from the start.
+ */
 export function* paged<T>(fetch: (last: T | undefined, limit: number) => readonly T[]): Generator<T> {
   let last: T | undefined;
   for (let limit = FIRST_PAGE_ROWS; ; limit = Math.min(4 * limit, PAGE_ROWS_MAX)) {

@@ -34,12 +34,15 @@ export class Storage {
     return table;
   }
 
-  /** For counts, and keys that only lead to rows: the result has no checksum. @param sql a constant. */
+  /**
+   * Runs a query without verifying checksums, so use it only for counts and for keys that lead to rows.
+   * @param sql a constant.
+   */
   query(sql: string, ...parameters: Parameter[]): unknown[][] {
     return this.#statements.get(sql).all(parameters);
   }
 
-  /** The first column of a query that always has a row. */
+  /** Returns the first column of a query that always has a row, with 0 for NULL. */
   number(sql: string, ...parameters: Parameter[]): number {
     return (this.query(sql, ...parameters)[0]![0] as number | null) ?? 0;
   }

@@ -30,7 +30,9 @@ export interface Schema {
   readonly indexes: Readonly<Record<string, string>>;
   /** The latest written rows stay in memory, so nobody may change a row object. The scrub still reads the file. */
   readonly keepsRecent?: true;
-  /** The states of earlier releases lack it, and may be opened read-only. So it is created with its first row. */
+  /**
+   * Create the table with its first row, because the states of earlier releases lack it and may be opened read-only.
+   */
   readonly isLate?: true;
 }
 
@@ -70,7 +72,10 @@ export class Table<S extends Schema = Schema> {
   /** Distinguishes equal rows of different tables. */
   readonly #seed: number;
   readonly #selected: string;
-  /** Rows are copies of it, because V8 makes a hash table of an object that gains many properties one by one. */
+  /**
+   * The template from which rows are copied. V8 turns an object that gains many properties one by one into a hash
+   * table.
+   */
   readonly #blank: Receipt & Fields;
   readonly #statements = new StatementCache((sql) => this.#storage.database.prepare(sql));
   readonly #recent: RecentRows<Stored<S>> | undefined;
@@ -101,7 +106,7 @@ export class Table<S extends Schema = Schema> {
     return this.#exists;
   }
 
-  /** The SQL that creates it. */
+  /** The SQL that creates the table and its indexes. */
   get definition(): string {
     const columns = this.#names.map((name, i) => `${name} ${SQL_TYPES[this.#kinds[i]!]}`);
     const indexes = Object.entries(this.#schema.indexes).map(([index, text]) => {
@@ -112,7 +117,7 @@ export class Table<S extends Schema = Schema> {
     return [table, ...indexes].join('\n');
   }
 
-  /** @returns `row` itself, with its receipt. */
+  /** Inserts a row, and returns the same object with its receipt filled in. */
   insert(row: RowOf<S>): Stored<S> {
     const stored = row as Stored<S>;
     const values = this.#seal(stored);
@@ -160,7 +165,10 @@ export class Table<S extends Schema = Schema> {
     this.#recent?.clear();
   }
 
-  /** The few rows that an index has named. The caller checks that they have the key. @throws StateDamageError */
+  /**
+   * Returns the few rows that an index lookup found. The caller must check that they match its key.
+   * @throws StateDamageError
+   */
   withRowids(rowids: readonly number[]): Stored<S>[] {
     return rowids.map((rowid) => {
       const row = this.#recent?.get(rowid) ?? this.first(null, 'rowid = ?', rowid);
@@ -170,14 +178,16 @@ export class Table<S extends Schema = Schema> {
   }
 
   /**
-   * @param index the one that SQLite must use; null for the rowid.
-   * @param condition a constant: what follows WHERE. @throws StateDamageError
+   * Returns the matching rows, with verified checksums.
+   * @param index the index that SQLite must use; null for the rowid.
+   * @param condition the constant SQL that follows WHERE.
+   * @throws StateDamageError
    */
   select(index: (keyof S['indexes'] & string) | null, condition: string, ...parameters: Parameter[]): Stored<S>[] {
     return this.#read(index, condition, parameters).map((values) => this.#rowOf(values));
   }
 
-  /** As `select`, for the first row. The condition needs no LIMIT if only one row can match. */
+  /** Returns the first row of `select`. The condition needs no LIMIT if only one row can match. */
   first(index: (keyof S['indexes'] & string) | null, condition: string, ...parameters: Parameter[]) {
     return this.select(index, condition, ...parameters).at(0);
   }
@@ -211,7 +221,7 @@ export class Table<S extends Schema = Schema> {
     return rows;
   }
 
-  /** The query for the rows in a range of rowids that an index does not lead to. */
+  /** Returns the query for the rows in a range of rowids that are missing from an index. */
   #unindexed(index: string, text: string): string {
     const [keys, condition = 'true'] = text.split(' WHERE ');
     const equal = keys!.split(', ').map((key) => `${key} IS a.${key}`);

@@ -1,5 +1,5 @@
-// Whose copy another daemon may rely on when it gives up its own. A download, a single share, a watch and an ended folder do not count,
-// because their users may delete them without telling the group.
+// Decides which copies a daemon may rely on when it evicts its own. A download, a single share, a watch and a stopped
+// folder do not count, because their users may delete them without notifying the group.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Daemon, Group } from '../model/records.ts';
@@ -12,19 +12,25 @@ export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
   return folders.filter((folder) => folder.group === group && receives(folder.mode));
 }
 
-/** Whether the daemon has undertaken to keep the group's files, and its folder is there. A keeper of release 0.2.0 has no folder record. */
+/**
+ * Reports whether the daemon keeps the group's files and its folder is present. A keeper of release 0.2.0 has no folder
+ * record.
+ */
 export function mayConfirm(state: State, group: Group, daemon: Daemon): boolean {
   const folders = receiversOf(daemon, group);
   if (folders.length === 0) return state.keepers.get(group, daemon) !== undefined;
   return folders.some((folder) => folder.state !== 'missing');
 }
 
-/** As `mayConfirm`, by the log rules that are in force. */
+/** Reports whether the daemon's copy justifies another's eviction under the log rules in force. See `mayConfirm`. */
 export function countsForEviction(state: State, group: Group, daemon: Daemon): boolean {
   return state.version < RULES_SINCE.confirmers ? !isFolderMissing(daemon, group) : mayConfirm(state, group, daemon);
 }
 
-/** The test for the holders on which an eviction without proof may rely. Nobody then knows whether a copy is in an archive. */
+/**
+ * Returns a filter for the holders on which an eviction without proof may rely. It is then unknown whether a copy is
+ * archived.
+ */
 export function countsWithoutProof(state: State, group: Group, hash: string): (holder: Daemon) => boolean {
   const needsKeeper = state.version >= RULES_SINCE.confirmers && snapshotWith(state, group, hash) !== undefined;
   return (holder) =>
@@ -33,12 +39,15 @@ export function countsWithoutProof(state: State, group: Group, hash: string): (h
     !isReleasing(state, group, holder, hash);
 }
 
-/** Whether the daemon's visible files are there to be edited. Only its archive then preserves a snapshot's version. */
+/**
+ * Reports whether the daemon has a two-way folder. Its files may be edited, so only its archive preserves a snapshot's
+ * version.
+ */
 export function editsInPlace(daemon: Daemon, group: Group): boolean {
   return receiversOf(daemon, group).some(({ mode }) => mode === 'two-way');
 }
 
-/** A snapshot that has this content, as a current or an earlier version. */
+/** Returns a snapshot that has this content, as a current or an earlier version. */
 export function snapshotWith(state: State, group: Group, hash: string): TreeSnapshot | undefined {
   const snapshots = group.tree?.snapshots ?? [];
   if (snapshots.length === 0) return undefined;

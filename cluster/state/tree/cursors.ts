@@ -5,12 +5,12 @@ import type { Cursor } from '../../../codec/tracker/tree-rpc.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 
-/** `at` of the cursor for the tree's present revision. */
+/** Returns the time of the tree's current revision, which is a cursor's `at`. */
 export function revisionTimeOf(state: State, group: Group): number {
   return state.revisions.nearest(group, Number.MAX_SAFE_INTEGER)?.at ?? 0;
 }
 
-/** Whether the cursor is from another log. One that is older than the group's history passes. */
+/** Reports whether the cursor is from another log. A cursor older than the group's history is accepted. */
 export function isForked(state: State, group: Group, { revision, at }: Cursor): boolean {
   const { tree } = group;
   if (revision > (tree?.revision ?? 0)) return true;

@@ -1,5 +1,6 @@
-// Ends a group's history (log rules 4): by age, and earlier only if the group exceeds its own quota. What a snapshot pins stays, and by age
-// no version ends that a computer still has. Age is measured by the log's clock (clock.ts), so a wrong wall clock ends nothing.
+// Expires a group's history (log rules 4): by age, or earlier if the group exceeds its own quota. Rows pinned by a
+// snapshot stay, and age alone never expires a version that a computer still has. Age is measured by the log's clock
+// (clock.ts), so a wrong wall clock expires nothing.
 
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { DAY_MS } from '../../../codec/time.ts';
@@ -35,24 +36,26 @@ export function passDay(state: State): void {
   }
 }
 
-/** Unix ms from which the group's history is complete; null if it reaches back to the group's creation. */
+/**
+ * Returns the Unix ms from which the group's history is complete, or null if it reaches back to the group's creation.
+ */
 export function historyStartOf({ tree, counts, createdAt }: Group): number | null {
   const startAt = Math.max(counts.forgottenAt, tree?.startAt ?? 0);
   return counts.forgottenAt > 0 || startAt > createdAt ? startAt : null;
 }
 
-/** What counts toward the group's quota. */
+/** Returns the bytes charged to the group's history quota. */
 export function historyBytesOf({ counts }: Group): number {
   const { versionBytes, spans, pinnedSpans, tombstones, events, moves } = counts;
   return versionBytes + (spans + pinnedSpans + tombstones + events + moves) * HISTORY_ROW_BYTES;
 }
 
-/** The least that the group's snapshots take of it. */
+/** Returns a lower bound of the history quota that the group's snapshots use. */
 export function pinnedBytesOf({ counts }: Group): number {
   return counts.pinnedSpans * (HISTORY_ROW_BYTES + FILE_METADATA_BYTES);
 }
 
-/** After each command. */
+/** Starts a quota job for each changed group that exceeds its history quota. Runs after each command. */
 export function enforceHistoryQuotas(state: State): void {
   if (hasOldRules(state)) return;
   for (const group of state.changedGroups) {
@@ -85,8 +88,9 @@ export function expireGroup(state: State, group: Group, job: Job): boolean {
 }
 
 /**
- * The job of a group that is over its quota: ends its history from the old end, one log index at a time. Only pinned rows are skipped, so
- * whatever is kept is newer than whatever was dropped, and `historyStartOf` describes all of it.
+ * Trims the history of a group that is over its quota, oldest log index first. Only pinned rows are skipped, so
+ * everything kept is newer than everything dropped, and `historyStartOf` stays accurate.
+ * @returns whether the job is done.
  */
 export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
   while (state.budget > 0) {
@@ -105,7 +109,7 @@ export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
   return false;
 }
 
-/** Called when spans were unpinned: the versions that the quota has skipped may now be the oldest that it can end. */
+/** Restarts quota trimming from the beginning after spans were unpinned, since skipped versions may now be evicted. */
 export function rewindQuota(state: State, { number, counts }: Group): void {
   state.records.update(counts);
   counts.trimmedTo = 0;
@@ -113,7 +117,7 @@ export function rewindQuota(state: State, { number, counts }: Group): void {
   if (state.jobs.byKey.has(key)) startJob(state, key);
 }
 
-/** The least log index at which the quota can end something. */
+/** Returns the lowest log index at which quota trimming can delete something. */
 function oldestChange(state: State, { number, counts }: Group): number | undefined {
   state.entries.write();
   const [index] = state.storage.query(OLDEST_CHANGE, number, number, number, number, counts.trimmedTo)[0]!;
@@ -125,7 +129,10 @@ const OLDEST_CHANGE = `SELECT min(oldest) FROM (SELECT min(ended) AS oldest FROM
   UNION ALL SELECT min(revision) FROM entries INDEXED BY entries_tombstones WHERE stage = 1 AND tree = ?
   UNION ALL SELECT min(retired) FROM entries INDEXED BY entries_versions WHERE stage = 2 AND tree = ? AND retired > ?)`;
 
-/** Forgets what ended at or before `job.until`. @returns whether all of it is gone. */
+/**
+ * Deletes the history that was superseded at or before `job.until`, within the budget.
+ * @returns whether all of it is gone.
+ */
 function forgetHistory(state: State, group: Group, job: Job, isForced: boolean): boolean {
   const { number, counts, tree } = group;
   const { until } = job;

@@ -7,28 +7,31 @@ import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import type { Folder } from '../model/tree-records.ts';
 
-/** A folder of this mode fetches the group's files. */
+/** Reports whether a folder of this mode fetches the group's files. */
 export function receives(mode: FolderMode): boolean {
   return mode === 'two-way' || mode === 'receive';
 }
 
-/** Such a daemon serves a content under any name in the group. So does a gateway's spool. */
+/**
+ * Reports whether the daemon has a folder of the group or is a spool. Either serves a content under any name in the
+ * group.
+ */
 export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
   return session?.gateway?.kind === 'spool' || folders.some((folder) => folder.group === group);
 }
 
-/** Whether every active folder that the daemon has of the group reports that its directory is gone. */
+/** Reports whether the directories of all of the daemon's active folders of the group are missing. */
 export function isFolderMissing({ folders }: Daemon, group: Group): boolean {
   const active = folders.filter((folder) => folder.group === group && folder.mode !== 'off');
   return active.length > 0 && active.every(({ state }) => state === 'missing');
 }
 
-/** Whether a complete copy of the version would follow it to another name. */
+/** Reports whether a folder or spool has a complete copy of the version, which would follow it to another name. */
 export function isInFolder({ sharers, group }: Pick<File, 'sharers' | 'group'>): boolean {
   return sharers.values().some(({ daemon, complete }) => complete && hasFolder(daemon, group));
 }
 
-/** By daemon; only those of one user, when it is named. */
+/** Returns a group's folders by daemon, optionally those of one user only. */
 export function foldersOf(state: State, group: Group, user?: User): Folder[] {
   const found: Folder[] = [];
   for (const folder of state.folders.values({ group, daemon: { user: user ?? { id: '' }, fingerprint: '' }, id: '' })) {
@@ -51,7 +54,10 @@ export function removeFolder(state: State, folder: Folder): void {
   state.dropIdle(folder.daemon);
 }
 
-/** The record that must go before the member gets another one: an ended folder if there is one, and the longest unseen of those. */
+/**
+ * Returns the folder record to evict if the member is at the limit: the least recently seen, preferring stopped
+ * folders.
+ */
 export function folderToDrop(state: State, group: Group, user: User): Folder | undefined {
   const own = foldersOf(state, group, user);
   if (own.length < FOLDERS_PER_MEMBER_MAX) return undefined;

@@ -6,8 +6,9 @@ import type { State } from '../model/state.ts';
 import { stateOfPath } from './path-history.ts';
 
 /**
- * The path below the present place of its innermost ancestor that was a directory at the revision.
- * @throws MtError NO_SUCH_FILE if that directory is gone and none has its path, so that the change does not bring the name back; INVALID_NAME
+ * Returns the present form of a path, by following its innermost ancestor that was a directory at the revision.
+ * @throws MtError NO_SUCH_FILE if that directory is gone and no other has its path, so that the change does not
+ * recreate it; INVALID_NAME
  */
 export function followMoves(state: State, group: Group, path: string, revision: number): string {
   for (let above = parentOf(path); group.tree && above !== ''; above = parentOf(above)) {

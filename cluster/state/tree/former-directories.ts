@@ -12,7 +12,7 @@ export interface FormerDirectory {
   readonly leftAtMs: number;
 }
 
-/** For one read: it caches its answers. */
+/** Finds the directories that have had a path. It caches its results, so use it for one read only. */
 export class FormerDirectories {
   readonly #state: State;
   readonly #known = new Map<string, readonly FormerDirectory[]>();
@@ -22,7 +22,7 @@ export class FormerDirectories {
     this.#known.set('', [{ dir: state.directories.topOf(group), leftAtMs: Number.POSITIVE_INFINITY }]);
   }
 
-  /** Each directory once, with those that are at the path now. */
+  /** Returns the distinct directories that have or had this path. */
   at(path: string): readonly FormerDirectory[] {
     const known = this.#known.get(path);
     if (known) return known;

@@ -1,5 +1,6 @@
-// The bookkeeping for contents that many files have (log rules 5). A daemon's gain or loss of such a content would change every one of
-// those files, so it becomes a job (rules/files/holding-job.ts). A daemon has one at most for each content: that of its latest declaration.
+// Tracks the jobs for contents that many files share (log rules 5). When a daemon gains or loses such a content, every
+// one of those files changes, so a job does it (rules/files/holding-job.ts). A daemon has at most one job per content,
+// for its latest declaration.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { File } from '../model/entry.ts';
@@ -11,7 +12,7 @@ import { filesWith, type State } from '../model/state.ts';
 const TWINS_FREE = 4;
 
 export type Declaration =
-  /** `isFetch`: the group's history tells of it. */
+  /** `isFetch`: record a fetch in the group's history. */
   | { readonly kind: 'hold'; readonly isFetch: boolean }
   /** `fallsBack`: an earlier version replaces a current one that nobody holds. */
   | { readonly kind: 'release'; readonly fallsBack: boolean };
@@ -25,7 +26,10 @@ export interface HoldingPosition {
   readonly hasChanged: boolean;
 }
 
-/** The versions with this content, if the command can change them all. Otherwise none, and a job does. */
+/**
+ * Returns the versions with this content if the command's budget covers them all. Otherwise starts a job and returns
+ * none.
+ */
 export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: Declaration): File[] {
   if (state.version < RULES_SINCE.batchedReports) return [...filesWith(state, group, hash)];
   for (const kind of ['hold', 'release'] as const) {
@@ -42,12 +46,12 @@ export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: str
   return [];
 }
 
-/** Whether a job adds a holder in the group; to this content, if one is named. */
+/** Reports whether a job is adding a holder in the group, optionally to this content. */
 export function hasHoldJob(state: State, group: Group, hash = ''): boolean {
   return state.jobs.size > 0 && !holdJobsOf(state, group, hash).next().done;
 }
 
-/** The jobs that add a holder to this content. */
+/** Yields the jobs that are adding a holder to this content. */
 export function* holdJobsOf(state: State, group: Group, hash: string): Generator<Job> {
   for (const job of state.jobs.byKey.values({ kind: 'hold', tree: group.number, subject: hash })) {
     if (job.kind !== 'hold' || job.tree !== group.number || !job.subject.startsWith(hash)) return;
@@ -55,12 +59,12 @@ export function* holdJobsOf(state: State, group: Group, hash: string): Generator
   }
 }
 
-/** Whether the daemon has given the content up, although some versions still list it. */
+/** Reports whether the daemon has released the content, although some versions still list it as a holder. */
 export function isReleasing(state: State, group: Group, daemon: Daemon, hash: string): boolean {
   return state.jobs.size > 0 && state.jobs.byKey.has(keyOf('release', group, hash, daemon));
 }
 
-/** The hashes for which `isReleasing` is true of some daemon. */
+/** Returns the hashes that some daemon is still releasing. */
 export function contentsBeingReleased(state: State, group: Group): string[] {
   const hashes = new Set<string>();
   for (const job of state.jobs.byKey.values({ kind: 'release', tree: group.number, subject: '' })) {
@@ -70,7 +74,7 @@ export function contentsBeingReleased(state: State, group: Group): string[] {
   return [...hashes];
 }
 
-/** The daemon is undefined once nothing is known of it any more. */
+/** Returns a job's content and daemon. The daemon is undefined if its record was removed. */
 export function subjectOf(
   state: State,
   { subject }: Job,

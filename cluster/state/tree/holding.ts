@@ -16,14 +16,15 @@ import { hasFolder } from './folders.ts';
 import { isReleasing, twinsOrJob } from './holding-jobs.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
 
-/** How many current versions the user's daemons may share in all. */
+/** Returns how many current versions the user's daemons may share in total. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
   if (user.isStore) return Number.POSITIVE_INFINITY;
   return state.limits.filesPerUser * (keeps ? KEPT_FACTOR : 1);
 }
 
 /**
- * A holding beyond the user's limit is not recorded: the group then counts fewer copies than it has, which is safe.
+ * Makes the daemon a complete sharer, unless that exceeds its user's limit. The group then counts fewer copies than it
+ * has, which is safe.
  * @returns whether the daemon has become a complete sharer.
  */
 export function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
@@ -37,7 +38,7 @@ export function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean 
   return true;
 }
 
-/** The daemon becomes a complete sharer, whatever its limit. */
+/** Makes the daemon a complete sharer, ignoring its user's limit. */
 export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
   const share = file.sharers.get(daemon);
   if (share?.complete) return;
@@ -46,7 +47,11 @@ export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
   tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
 }
 
-/** @param isFetch as in `Declaration`. @returns the current versions that the daemon did not have before, except those left to a job. */
+/**
+ * Adds the daemon as a holder of every file with this content.
+ * @param isFetch record a fetch in the group's history.
+ * @returns the current versions that the daemon did not have before, except those left to a job.
+ */
 export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string, isFetch: boolean): File[] {
   const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'hold', isFetch }).sort(byNameAndAge);
   // Of several versions of one name with the same content, the newest counts the holders.
@@ -69,25 +74,32 @@ export function inheritHolders(tx: Transaction, file: File): File | undefined {
   return undefined;
 }
 
-/** A folder holds a content under all of its names, so the first versions tell, however many there are. */
+/**
+ * Returns how many versions of one content are examined for holders. A folder holds a content under all of its names,
+ * so the first versions suffice.
+ */
 function twinsExaminedMax({ version }: State): number {
   return version < RULES_SINCE.batchedReports ? Number.POSITIVE_INFINITY : JOB_ROWS_PER_COMMAND;
 }
 
-/** @param source a version with the same content. */
+/** Copies the holders that have a folder from `source`, a version with the same content. */
 export function inheritFrom(tx: Transaction, file: File, source: File): void {
   for (const { daemon, complete } of source.sharers.values()) {
     if (complete && hasFolder(daemon, file.group)) addHolder(tx, file, daemon);
   }
 }
 
-/** @param fallsBack as in `Declaration`. @returns the current versions whose last copy this was, except those left to a job. */
+/**
+ * Removes the daemon as a holder of every file with this content.
+ * @param fallsBack whether a job replaces a version that loses its last copy with an earlier one.
+ * @returns the current versions whose last copy this was, except those left to a job.
+ */
 export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string, fallsBack = false): File[] {
   const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'release', fallsBack });
   return files.filter((file) => removeHolder(tx, file, daemon));
 }
 
-/** @returns whether that was the last copy of a current version. */
+/** Removes the daemon's share of a version, and returns whether that was the last copy of a current version. */
 export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
   const share = file.sharers.get(daemon);
   if (share === undefined) return false;
@@ -97,14 +109,14 @@ export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boole
   return file.retired === 0 && share.complete && file.completeCount === 0;
 }
 
-/** The current versions with this content that no daemon has. */
+/** Returns the current versions with this content that no daemon has. */
 export function unheldWith(state: State, group: Group, hash: string): File[] {
   return [...filesWith(state, group, hash)].filter(
     ({ retired, completeCount }) => retired === 0 && completeCount === 0,
   );
 }
 
-/** The other daemons with a complete copy of a content, each with one version that it has. */
+/** Returns the other daemons with a complete copy of a content, each with one version that it has. */
 export function otherHolders(state: State, group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
   const holders = new Map<Daemon, File>();
   for (const file of samplesWith(state, group, hash)) {
@@ -118,8 +130,9 @@ export function otherHolders(state: State, group: Group, daemon: Daemon, hash: s
 }
 
 /**
- * Whether an eviction may rely on the daemons that confirmed their copies (log rules 4). A daemon that has evicted something since it was
- * asked does not count: it may have deleted the file that it confirmed, and hold the content only under another name.
+ * Reports whether the daemons that confirmed their copies justify an eviction (log rules 4). A daemon that has evicted
+ * anything since the proof was requested does not count: it may have deleted the confirmed file, and hold the content
+ * only under another name.
  */
 export function isProven(
   state: State,
@@ -130,7 +143,7 @@ export function isProven(
   proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
 ): boolean {
   const named = new Set(proof.confirmers);
-  // Current versions come first, so one version tells whether the content needs a copy.
+  // Current versions come first, so the first version shows whether the content needs a copy.
   const [first] = filesWith(state, group, hash);
   if (named.size < Math.max(others, Number(needsCopy(state, first ? [first] : [])))) return false;
   const isValid = (holder: Daemon): boolean =>
@@ -148,14 +161,20 @@ export function isProven(
   return named.size === 0;
 }
 
-/** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
+/**
+ * Reports whether a content must keep a copy, as a current version or in a snapshot.
+ * @param files versions with that content.
+ */
 export function needsCopy(state: State, files: readonly File[]): boolean {
   return files.some(
     ({ retired, group, content }) => retired === 0 || state.spans.isPinned(group, content.manifestHash),
   );
 }
 
-/** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */
+/**
+ * Reports whether enough other daemons have the content for an eviction without proof. A current version needs them
+ * under its own name, the only name that older daemons serve.
+ */
 export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
   const files = [...samplesWith(state, group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
@@ -175,9 +194,10 @@ export function mayEvict(state: State, group: Group, daemon: Daemon, hash: strin
 }
 
 /**
- * Nobody has the current version any more: publishes the newest earlier one that somebody has. Versions of a deleted file that had the
+ * Replaces a lost current version with the newest earlier version that has a copy. Versions of a deleted file of the
  * same name do not count, or that file would come back.
- * @param cause whose release or leaving lost the version. @returns false when there is no such version.
+ * @param cause the user whose release or departure lost the version.
+ * @returns false if there is no such version.
  */
 export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): boolean {
   if (tx.state.version < RULES_SINCE.trees) return false;
@@ -189,9 +209,9 @@ export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): 
 }
 
 /**
- * The last holder has stopped sharing the current version. A folder that never got it still shows an earlier one, and would delete that
- * if the file left the group. So that version is published again.
- * @returns false when there is no such version.
+ * Republishes an earlier version after the last holder stopped sharing the current one. A folder that never received
+ * the current version still has the earlier, and would delete it if the file were removed.
+ * @returns false if there is no such version.
  */
 export function fallBackFromWithdrawn(tx: Transaction, file: File, holder: Daemon): boolean {
   // The holder's own folder would replace the withdrawn file, which has to stay on its disk.
@@ -205,7 +225,10 @@ export function fallBackFromWithdrawn(tx: Transaction, file: File, holder: Daemo
   return held !== undefined;
 }
 
-/** @param fate of the current version. A folder that turns out to have a lost one publishes it again. */
+/**
+ * Publishes `held` as the fallback for a lost or withdrawn version. A folder that turns out to have a lost version
+ * publishes it again.
+ */
 function publishAgain(
   tx: Transaction,
   file: File,
@@ -224,7 +247,11 @@ function publishAgain(
   makeRoom(tx.state, next);
 }
 
-/** No user has seen the lost version and replaced it, so a folder that still has it keeps it. @param fallbackTo as in `Entry`. */
+/**
+ * Flags a version as the fallback for a lost one. No user replaced the lost version, so a folder that still has it
+ * keeps it.
+ * @param fallbackTo as in `Entry`.
+ */
 export function markFallback(state: State, file: File, lost: File, fallbackTo: number): void {
   if (state.version < RULES_SINCE.fallbackTo) return;
   state.entries.update(file, { fallbackTo, past: withLost(file.past, lost.content.manifestHash) });

@@ -15,12 +15,12 @@ interface Period {
   readonly until: number;
 }
 
-/** Under earlier rules, any loss in the group may be the link's. */
+/** Returns what the link has lost from its history. Before rules 5, any loss in the group is assumed to affect it. */
 export function lossesOf(state: State, link: Link): LinkLosses {
   return state.version >= RULES_SINCE.liveLinks ? link.losses : possibleLosses(link);
 }
 
-/** When rules 5 take effect. */
+/** Initialises every link's losses at the upgrade to rules 5. */
 export function adoptEarlierLosses({ gateway }: State): void {
   for (const link of gateway.linksByEnd.values()) gateway.setLosses(link, possibleLosses(link));
 }
@@ -30,14 +30,17 @@ function possibleLosses({ terms: { mode, revision, group } }: Link): LinkLosses 
   return { isPartial: mode === 'fixed' && revision < start, purged: purged > revision ? purged : 0 };
 }
 
-/** The history is about to forget these spans, by age, quota or thinning. */
+/** Flags the fixed links that show these spans as partial. Call it before age, quota or thinning deletes the spans. */
 export function noteForgotten(state: State, group: Group, spans: readonly Span[]): void {
   for (const { link } of linksShowing(state, group, spans)) {
     if (link.terms.mode === 'fixed') state.gateway.setLosses(link, { isPartial: true });
   }
 }
 
-/** Each link that shows, or has shown, one of the spans, with the path at which it does. A link may come several times. */
+/**
+ * Yields each link that shows or has shown one of the spans, with the path at which it does. A link may appear
+ * repeatedly.
+ */
 export function* linksShowing(
   state: State,
   group: Group,
@@ -67,7 +70,7 @@ function showsAnyOf({ terms: { mode, revision } }: Link, { from, until }: Period
   return revision < until && (mode !== 'fixed' || from <= revision);
 }
 
-/** Where a directory was during a period, as far as its moves are remembered. */
+/** Yields the paths that a directory had during a period, as far as its moves are still recorded. */
 function* prefixesOf(state: State, directory: Directory, period: Period): Generator<Period & { prefix: string }> {
   if (directory.lastMove <= period.from) return yield { ...period, prefix: directory.prefix };
   const { directories } = state;

@@ -5,7 +5,7 @@ import { compareText } from '../base/ordered.ts';
 import type { State } from '../model/state.ts';
 import type { Lock } from '../model/tree-records.ts';
 
-/** Ordered by `compare`, then by path. */
+/** Pairs each lock with its file, ordered by `compare`, then by path. */
 export function withFiles(state: State, locks: readonly Lock[], compare = (_a: Lock, _b: Lock) => 0) {
   return locks
     .map((lock) => ({ lock, file: state.entries.withId(lock.tree.group, lock.entry)! }))

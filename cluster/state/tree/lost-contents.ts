@@ -1,12 +1,12 @@
-// Keeps the mark of a lost content (past-contents.ts) the same under each name that its file has had. A folder that missed a rename asks
-// about an earlier name, and often no version is left from which `check_past` could tell.
+// Keeps a content's lost flag (past-contents.ts) consistent across all names that its file has had. A folder that
+// missed a rename queries an earlier name, and often no version is left from which `check_past` could derive the flag.
 
 import { hasLost, hasPast, withLost, withPast } from '../base/past-contents.ts';
 import type { Place } from '../model/entries.ts';
 import type { Entry } from '../model/entry.ts';
 import type { State } from '../model/state.ts';
 
-/** A file has left this place with its last holder. */
+/** Flags a content as lost at this place and under the file's other names, after its last holder has left. */
 export function markLost(state: State, place: Place, hash: string): void {
   const own = state.entries.current(place);
   if (!own) return;
@@ -14,14 +14,19 @@ export function markLost(state: State, place: Place, hash: string): void {
     state.entries.update(entry, { past: withLost(entry.past, hash) });
 }
 
-/** A folder has published, edited or deleted the content here. If it was lost, its copies under the file's other names are old ones again. */
+/**
+ * Clears a content's lost flag under the file's other names, after a folder has published, edited or deleted it here.
+ * Copies there count as outdated again.
+ */
 export function markFound(state: State, own: Entry, hash: string): void {
   if (!hasLost(own.past, hash)) return;
   for (const entry of underOtherNames(state, own, hash))
     if (hasLost(entry.past, hash)) state.entries.update(entry, { past: withPast(entry.past, hash) });
 }
 
-/** What is now at the other places of this entry, and of the last files that had the content at its place. */
+/**
+ * Returns the current rows at the other places of this entry, and of the last files that had the content at its place.
+ */
 function underOtherNames({ entries, spans }: State, own: Entry, hash: string): Entry[] {
   const earlier = spans
     .at(own)

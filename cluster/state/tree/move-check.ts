@@ -1,5 +1,5 @@
-// Whether a commit may move an entry. Since rules 4, a directory's tallies and measures answer for the entries in it, so only those that an
-// earlier step has named are checked singly.
+// Checks whether a commit may move an entry. Since rules 4, a directory's tallies and measurements cover its entries,
+// so only those that an earlier step has named are checked individually.
 import { isInsideSymlink, pathProblem } from '../../../codec/group-path.ts';
 import { TREE_DEPTH_MAX, TREE_PATH_BYTES_MAX } from '../../../codec/limits.ts';
 import type { Refusal } from '../../../codec/tracker/tree-rpc.ts';
@@ -31,7 +31,7 @@ export const unmovable = (message: string): Problem => ({ reason: 'unmovable', m
 const TOO_MANY = unmovable('It has too many files to move in one commit');
 const UNSERVED = unmovable('No computer that has the file could serve it under the new name');
 const PINNED = unmovable('A version in a snapshot is available only under the old name');
-/** A name and its slash. */
+/** The most bytes of a name with its slash. */
 const NAME_BYTES_MAX = 256;
 
 export function forbiddenChange(
@@ -50,7 +50,10 @@ function lockedBy({ id }: User): Problem {
   return { reason: 'locked', message: `It is locked by ${id}` };
 }
 
-/** For the moves of one commit. Refused moves count toward its limits too, so that no commit can walk a large directory again and again. */
+/**
+ * Checks the moves of one commit. Refused moves count toward its limits too, so that no commit can walk a large
+ * directory repeatedly.
+ */
 export class MoveCheck {
   readonly #state: State;
   readonly #group: Group;
@@ -69,7 +72,10 @@ export class MoveCheck {
     this.#slotAt = slotAt;
   }
 
-  /** @returns why the move is refused; or else the entries that were checked, which under the old rules are all that move. */
+  /**
+   * Checks one move. Returns the reason for a refusal, or else the checked entries, which under the old rules are all
+   * that move.
+   */
   check(root: Slot, to: string): Problem | Moved[] {
     const below: Moved[] = [];
     const refused = root.node!.kind === 'directory' ? this.#gather({ slot: root, path: to }, below) : null;
@@ -106,7 +112,10 @@ export class MoveCheck {
     return null;
   }
 
-  /** Judges all that the state has in a directory, also what an earlier step has taken out. */
+  /**
+   * Returns why a directory's contents cannot move, or null. It judges the stored state, including entries that an
+   * earlier step removed.
+   */
   #cannotMoveAll(directory: Directory): Problem | null {
     const state = this.#state;
     const group = this.#group;
@@ -133,7 +142,7 @@ export class MoveCheck {
     return null;
   }
 
-  /** @param isAlone it moves without the history of its directory. */
+  /** Returns why one entry cannot move, or null. @param isAlone the entry moves without its directory's history. */
   #cannotMove({ slot, path }: Moved, isAlone: boolean): Problem | null {
     const state = this.#state;
     const group = this.#group;
@@ -171,7 +180,7 @@ export class MoveCheck {
   }
 }
 
-/** Whether every path and link in the directory is valid at `path`, however long their last names are. */
+/** Reports whether every path and symlink in the directory is valid at `path`, however long their base names are. */
 function surelyFits({ row }: Directory, path: string): boolean {
   const level = path.split('/').length;
   const { depth, bytes, climb } = row!;

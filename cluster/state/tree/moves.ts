@@ -58,7 +58,10 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
   tx.emit({ type: 'directory_added', ...about(root.name) });
 }
 
-/** Only complete shares of daemons with a folder follow a move: the others know the file by its old name alone. */
+/**
+ * Reports whether a share survives a move. Only complete shares in folders do, since other daemons know only the old
+ * name.
+ */
 export function followsMove({ daemon, complete }: Sharer, group: Group): boolean {
   return complete && hasFolder(daemon, group);
 }
@@ -92,7 +95,7 @@ function moveDirectory(state: State, directory: Directory, { dir, leaf }: Place)
   for (const file of files) if (file.retired > 0 && !file.isDeleted) forgetLost(state, file);
 }
 
-/** The versions at any depth that have this set of sharers. */
+/** Returns the versions at any depth that have this sharer set. */
 function versionsBelow(state: State, directory: Directory, sharers: number): File[] {
   if (!state.tallies.hasSharers(directory.id, sharers)) return [];
   const condition = 'sharers > 0 AND sharers = ? AND dir = ? ORDER BY name, retired';

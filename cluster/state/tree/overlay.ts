@@ -19,7 +19,7 @@ export interface Node {
   readonly file: File | null;
 }
 
-/** One path. */
+/** One path in the overlay. */
 export class Slot {
   /** Where the state has the path's rows; undefined if it has none. */
   readonly place: Place | undefined;
@@ -59,12 +59,12 @@ export class Slot {
   }
 }
 
-/** What is in one directory. */
+/** One directory's entries in the overlay. */
 export class Children {
   readonly state: State;
-  /** Where the state has them. */
+  /** The stored directory, if any. */
   readonly directory: Directory | undefined;
-  /** Those that were read. */
+  /** The slots that were loaded so far. */
   readonly slots = new Map<string, Slot>();
   /** How many more entries there are than the state has. */
   addedCount = 0;
@@ -90,7 +90,7 @@ export class Children {
     return slot;
   }
 
-  /** Reads more of them, up to `limit`. @returns how many were not read before. */
+  /** Loads up to `limit` more slots, and returns how many are new. */
   readAll(limit: number): number {
     const before = this.slots.size;
     for (const entry of this.directory ? this.state.entries.children(this.directory) : []) {
@@ -108,7 +108,7 @@ export class Overlay {
     this.#top = new Children(state, state.directories.topOf(group));
   }
 
-  /** The slots of the path's ancestors, outermost first, and last its own. */
+  /** Returns the slots of the path's ancestors, outermost first, followed by its own. */
   along(path: string): Slot[] {
     const slots: Slot[] = [];
     for (const name of path.split('/')) slots.push((slots.at(-1)?.children ?? this.#top).get(name));

@@ -76,7 +76,7 @@ export function wholeTree(state: State, group: Group): Scope {
   return scopeOfDirectory(state.directories.topOf(group));
 }
 
-/** The directory as if it had always been where it is now. */
+/** Returns a scope that treats the directory as if it had always been at its present path. */
 export function scopeOfDirectory(dir: Directory): Scope {
   return {
     path: dir.prefix.slice(0, -1),
@@ -84,7 +84,7 @@ export function scopeOfDirectory(dir: Directory): Scope {
   };
 }
 
-/** The directory's `flatPrefix` at a revision, by which the events of that time name its files. */
+/** Returns the directory's `flatPrefix` at a revision, by which the events of that time name its files. */
 export function flatPrefixAt(state: State, dir: Directory, revision: number): string {
   if (dir.lastMove <= revision) return dir.flatPrefix;
   const move = state.directories.moves.first('dir', 'dir = ? AND revision > ? ORDER BY revision', dir.id, revision);
@@ -92,7 +92,7 @@ export function flatPrefixAt(state: State, dir: Directory, revision: number): st
   return `${flatPrefixAt(state, parent, revision)}${move?.old_name ?? dir.name}\u2215`;
 }
 
-/** @param path at or below the scope's. */
+/** Narrows a scope to a path at or below it. */
 export function narrow(state: State, scope: Scope, path: string, window: Window): Scope {
   let { stays } = scope;
   const names = path.split('/').slice(scope.path === '' ? 0 : scope.path.split('/').length);
@@ -114,7 +114,7 @@ function staysAt(state: State, parents: readonly Stay[], name: string, window: W
   });
 }
 
-/** The stays of a directory that is in one of the parents now, or was until a move. */
+/** Returns the periods that a directory spent in one of the parents, where it is now or was until a move. */
 function staysOf(state: State, parents: readonly Stay[], child: Directory | Move, window: Window): Stay[] {
   const { directories } = state;
   const own =
@@ -146,7 +146,7 @@ function staysOf(state: State, parents: readonly Stay[], child: Directory | Move
     .filter(({ from, until }) => from < until && until > window.since && from <= window.until);
 }
 
-/** @param path below the scope's. */
+/** Returns the history of one path below the scope, within the window. */
 export function recordsAt(state: State, scope: Scope, path: string, window: Window): PathRecords {
   const { stays } = narrow(state, scope, parentOf(path), window);
   const leaf = lastName(path);
@@ -158,7 +158,7 @@ export function recordsAt(state: State, scope: Scope, path: string, window: Wind
   return stitched(path, stays, rows);
 }
 
-/** The history of one entry, as if it had always had its present path. */
+/** Returns the history of one entry, as if it had always had its present path. */
 export function recordsOfEntry(state: State, entry: Entry, window: Window): PathRecords {
   const { path, group, id } = entry;
   const condition = 'id > 0 AND tree = ? AND id = ? AND ended > ? ORDER BY revision';
@@ -166,7 +166,7 @@ export function recordsOfEntry(state: State, entry: Entry, window: Window): Path
   return { path, now: stateOf(entry, path), spans: spans.map((span) => stateOfSpan(span, path)) };
 }
 
-/** The paths directly in a directory, sorted, from the name `from` on. */
+/** Returns the histories of the paths directly in a directory, sorted, starting at the name `from`. */
 export function childrenOf(state: State, { path, stays }: Scope, window: Window, from: string): Iterable<PathRecords> {
   const prefix = path === '' ? '' : `${path}/`;
   const sequences = directoriesOf(stays).flatMap((dir): Iterable<Span | Entry>[] => {
@@ -186,7 +186,10 @@ export function childrenOf(state: State, { path, stays }: Scope, window: Window,
   return mapped(grouped(sequences, nameOf), (rows) => stitched(prefix + nameOf(rows[0]!), stays, rows));
 }
 
-/** The paths at any depth below a scope, sorted, from `from` on. Some have no records: each directory begins with such a one. */
+/**
+ * Yields the histories of all paths below a scope, sorted, starting at `from`. Each directory begins with an empty
+ * placeholder.
+ */
 export function pathsOf(state: State, scope: Scope, window: Window, from: string): Generator<PathRecords> {
   const source: Walk<readonly Stay[], PathRecords> = {
     separator: '/',
@@ -231,7 +234,7 @@ function* branchesOf(
   }
 }
 
-/** Cuts the rows of one name to the stays of their directories. */
+/** Builds a path's history by clipping one name's rows to the periods that their directories were at that path. */
 function stitched(path: string, stays: readonly Stay[], rows: readonly (Span | Entry)[]): PathRecords {
   let now: PathState | undefined;
   const spans: PastState[] = [];
@@ -240,7 +243,8 @@ function stitched(path: string, stays: readonly Stay[], rows: readonly (Span | E
       const isEntry = 'leaf' in row;
       if ((isEntry ? row.dir.id : row.dir) !== dir.id || row.revision >= until || (!isEntry && row.ended <= from))
         continue;
-      // The gap between two spans says the same, and a displaced directory's tombstones overlap those of its successor.
+      // Skip tombstones: the gap between two spans implies them, and a displaced directory's overlap those of its
+      // successor.
       if (!isEntry && stays.length > 1 && ENTRY_KINDS[row.kind] === 'removed') continue;
       const start = row.revision < from ? { revision: from, stamp: fromStamp } : undefined;
       const end = { ended: until, endStamp: untilStamp };
@@ -261,7 +265,7 @@ export function spanAt({ spans }: PathRecords, revision: number): PastState | un
   return spans.find((span) => span.revision <= revision && revision < span.ended);
 }
 
-/** Null if the path did not exist then. */
+/** Returns the path's state at a revision, or null if it did not exist then. */
 export function stateAt(records: PathRecords, revision: number): PathState | null {
   const { now } = records;
   if (now !== undefined && now.revision <= revision) return now;
@@ -273,7 +277,9 @@ export function stateOfPath(state: State, group: Group, path: string, revision: 
   return stateAt(recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }), revision);
 }
 
-/** What the entry with this id was at a revision, wherever it was. Null if it did not exist then, or that is forgotten. */
+/**
+ * Returns an entry's state at a revision, wherever it was. Null if it did not exist then, or that history has expired.
+ */
 export function stateOfEntry(state: State, group: Group, id: number, revision: number, path: string): PathState | null {
   const entry = state.entries.withId(group, id);
   if (entry !== undefined && entry.revision <= revision) return stateOf(entry, path);

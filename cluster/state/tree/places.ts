@@ -12,10 +12,11 @@ import { talliesBelow } from './tree.ts';
 import { mayEdit } from './versions.ts';
 
 /**
- * Directories without any file or symlink in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
- * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file. Since
- * rules 4 that takes the right to remove it.
- * @param name one that no listed file has. @throws MtError FILE_EXISTS or FORBIDDEN
+ * Checks that a file may be published at this name. Directories without files or symlinks do not block it, since older
+ * daemons can neither see nor remove them. Nor does a file at a parent's path: when a directory replaces a file, older
+ * daemons publish its contents first. Since rules 4 that requires the right to remove the file.
+ * @param name must not belong to a listed file.
+ * @throws MtError FILE_EXISTS or FORBIDDEN
  */
 export function requirePlace(state: State, group: Group, name: string, user: User): void {
   const { policy, totals } = state;
@@ -25,7 +26,7 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   if (entry?.path === path && holdsSomething(state, entry)) {
     throw new MtError('FILE_EXISTS', `The group ${id} has a ${entry.kind} named "${path}"`, 'Rename your file.');
   }
-  // Not FILE_EXISTS, which older daemons answer by renaming the file, again and again.
+  // Not FILE_EXISTS, on which older daemons would rename the file and retry forever.
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
@@ -39,7 +40,7 @@ export function requirePlace(state: State, group: Group, name: string, user: Use
   );
 }
 
-/** No folder could hold both a restored file and a file with the name of one of its directories. @throws MtError FILE_EXISTS */
+/** Throws FILE_EXISTS if an ancestor of a file to be restored is a file, since no folder could hold both. */
 export function requireNoFileAbove(state: State, group: Group, name: string): void {
   const { id, tree } = group;
   const entry = tree && nearestEntry(state, group, parentOf(pathOfFileName(name)));
@@ -51,7 +52,7 @@ export function requireNoFileAbove(state: State, group: Group, name: string): vo
   );
 }
 
-/** For a daemon that never needs to publish below a file. @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN if a new file's ancestor is a file. Applies to daemons that never need to publish below a file. */
 export function requireDirectoriesAbove(state: State, group: Group, name: string): void {
   if (state.version < RULES_SINCE.freshProof || state.entries.file(group, name) !== undefined) return;
   const entry = group.tree && nearestEntry(state, group, parentOf(pathOfFileName(name)));
@@ -70,7 +71,7 @@ function fileAbove({ path, group }: Entry): MtError {
   );
 }
 
-/** The entry at the path, or else that of its nearest ancestor. */
+/** Returns the entry at the path, or else that of its nearest ancestor. */
 function nearestEntry(state: State, group: Group, path: string): Entry | undefined {
   return path === '' ? undefined : (state.entries.at(group, path) ?? nearestEntry(state, group, parentOf(path)));
 }

@@ -9,7 +9,7 @@ import { storedName } from '../storage/database.ts';
 /** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
 const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
 
-/** As `entryLike`, for the outermost directory that a new file at this path would create, or else for the file. */
+/** Returns the entry that collides, ignoring case, with a new file or the outermost directory that it would create. */
 export function obstacleTo(state: State, group: Group, path: string): Entry | undefined {
   const parent = parentOf(path);
   return parent === '' || state.entries.at(group, parent)
@@ -17,7 +17,7 @@ export function obstacleTo(state: State, group: Group, path: string): Entry | un
     : obstacleTo(state, group, parent);
 }
 
-/** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */
+/** Returns the entry at the path, or else a sibling whose name differs only in case. Most disks cannot hold both. */
 export function entryLike(state: State, group: Group, path: string): Entry | undefined {
   const { entries } = state;
   const entry = entries.at(group, path);

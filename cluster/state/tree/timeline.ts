@@ -48,7 +48,9 @@ export function endSpan(state: State, entry: Entry): void {
   if (hasOldRules(state)) limitSpans(state);
 }
 
-/** Sets `pinned`. A later snapshot is of a later revision, so it cannot contain the span. */
+/**
+ * Adds a span, pinned if a snapshot contains it. A future snapshot has a later revision, so it cannot contain the span.
+ */
 export function addSpan(state: State, group: Group, span: SpanFields): void {
   span.pinned = span.kind !== REMOVED && isInSnapshot(group, span);
   state.spans.add(group, span);
@@ -58,7 +60,7 @@ function isInSnapshot({ tree }: Group, { revision, ended }: SpanFields): boolean
   return tree!.snapshots.some((one) => revision <= one.revision && one.revision < ended);
 }
 
-/** If the command has done enough of that already, a job thins the place later. */
+/** Charges the command's budget for thinning a place. If that is used up, starts a job instead and returns false. */
 export function mayThinNow(state: State, { dir, leaf }: Place): boolean {
   if (hasOldRules(state)) return true;
   state.budget -= THINNING_ROWS;
@@ -101,7 +103,7 @@ export function unpin(state: State, group: Group, job: Job): boolean {
   return spans.length < limit;
 }
 
-/** Whether forgetting this version would lose the manifest or holders of a pinned content. */
+/** Reports whether deleting this version would lose the manifest or the holders of a pinned content. */
 export function isNeededBySnapshot(state: State, file: File): boolean {
   const { group, content, completeCount } = file;
   if (!state.spans.isPinned(group, content.manifestHash)) return false;

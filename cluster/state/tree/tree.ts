@@ -19,7 +19,7 @@ import { limitTombstones } from '../old-rules/count-limits.ts';
 import { removeLock } from './lock-records.ts';
 import { endSpan } from './timeline.ts';
 
-/** What new directories get. */
+/** The maker and origin for newly created directories. */
 interface Parents {
   readonly maker: User | null;
   readonly origin: number;
@@ -52,7 +52,7 @@ export function changeTree(
   if (change.revision !== undefined) state.revisions.add(tree.group, change.revision, state.now);
 }
 
-/** The group's tree or settings changed at this log index. */
+/** Sets the tree's revision to the current log index, after a change of its entries or the group's settings. */
 export function raiseRevision(state: State, group: Group): void {
   if (state.version < RULES_SINCE.trees) return;
   const tree = treeOf(state, group);
@@ -80,7 +80,7 @@ export function clearPlace(state: State, place: Place): string {
   return before.kind === 'link' ? withPast(before.past, NO_CONTENT) : before.past;
 }
 
-/** The fields of a new entry. */
+/** Allocates the id, revision and stamp of a new entry. */
 export function newIdentity(state: State, group: Group): Pick<Entry, 'id' | 'revision' | 'stamp'> {
   const tree = treeOf(state, group);
   changeTree(state, tree, { lastId: tree.lastId + 1 });
@@ -183,12 +183,12 @@ export function pruneParents(state: State, directory: Directory): void {
   pruneParents(state, entry.dir);
 }
 
-/** Where a directory's own entry is. Undefined for the top. */
+/** Returns the place of a directory's own entry; undefined for the root. */
 export function placeOfDirectory({ parent, name }: Directory): Place | undefined {
   return parent === null ? undefined : { dir: parent, leaf: name };
 }
 
-/** Where the children of a place are stored. */
+/** Returns the directory in which the children of a place are stored. */
 export function directoryAt(state: State, { dir, leaf }: Place): Directory | undefined {
   return state.directories.child(dir, leaf);
 }
@@ -199,7 +199,7 @@ export function talliesBelow(state: State, place: Place): Tally[] {
   return directory ? state.tallies.of(directory) : [];
 }
 
-/** All of them, sorted by path. */
+/** Returns all descendants of a place, sorted by path. */
 export function descendantsOf(state: State, place: Place): Entry[] {
   const found: Entry[] = [];
   const collect = (directory: Directory | undefined): void => {

@@ -1,5 +1,5 @@
-// The versions of a file: which follow which, and who has them. The group lists the newest. The others stay at the same place, those of a
-// removed file too, as long as somebody has one of them. expiry.ts ends them.
+// A file's versions: their order and their sharers. The group lists the newest. Earlier versions, including a removed
+// file's, stay at the same place while somebody has one of them. expiry.ts deletes them.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
@@ -19,10 +19,10 @@ import { limitVersions } from '../old-rules/count-limits.ts';
 import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
 import { inheritEntry, makeFileEntry } from './tree.ts';
 
-/** A file that stays empty for longer was meant to be empty. */
+/** The longest gap between truncating and filling a file that counts as one save. */
 const SAVE_MS_MAX = 60_000;
 
-/** What is known of a name in a group. */
+/** The retired versions of one name in a group. */
 export interface Versions {
   /** Earlier versions of the listed file, oldest first. */
   readonly earlier: readonly File[];
@@ -40,36 +40,39 @@ export function versionsAt(state: State, place: Place | undefined): Versions {
   return { earlier: all.slice(removedCount), removed: all.slice(0, removedCount) };
 }
 
-/** The earlier versions of a listed file, without those of a deleted file whose name it took. */
+/** Returns a listed file's earlier versions, without those of a deleted file whose name it took. */
 export function ownEarlier(state: State, file: File): File[] {
   return versionsAt(state, file).earlier.filter(({ version }) => version >= file.origin);
 }
 
-/** The newest version of a listed file that has this content. */
+/** Returns the newest version of a listed file that has this content. */
 export function findContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
   const listed = state.entries.file(group, name);
   if (listed === undefined || listed.content.manifestHash === manifestHash) return listed;
   return newestWith(versionsOf(state, group, name).earlier, manifestHash);
 }
 
-/** Of a removed file too. */
+/** Like `findContent`, but also searches the versions of a removed file. */
 export function findAnyContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
   const { removed } = versionsOf(state, group, name);
   return findContent(state, group, name, manifestHash) ?? newestWith(removed, manifestHash);
 }
 
-/** It left the group, with the file whose version it is. */
+/** Reports whether the version belongs to a removed file. */
 export function isRemoved(state: State, file: File): boolean {
   return file.retired > 0 && versionsAt(state, file).removed.some(({ retired }) => retired === file.retired);
 }
 
-/** What was removed is for those who may bring it back, and for keepers; the rest is for every member. */
+/**
+ * Reports whether a member's daemon may fetch the version. A removed file that is in no snapshot is only for keepers
+ * and for users who may restore it.
+ */
 export function mayHave(state: State, file: File, daemon: Daemon): boolean {
   if (!isRemoved(state, file) || state.spans.isPinned(file.group, file.content.manifestHash)) return true;
   return mayEdit(file, daemon.user) || state.keepers.get(file.group, daemon) !== undefined;
 }
 
-/** Everything under this name that has this content: who has it may be counted with any of them. */
+/** Returns all versions under this name that have this content. A holder may be recorded with any of them. */
 export function allWith(state: State, group: Group, name: string, manifestHash: string): File[] {
   const withContent = (place: Place): File[] =>
     state.entries
@@ -81,7 +84,7 @@ export function allWith(state: State, group: Group, name: string, manifestHash: 
   return found.length > 0 ? found : displacedPlaces(state, group, path).flatMap(withContent);
 }
 
-/** Where the history of a path is that another directory has displaced. */
+/** Returns the path's places in displaced directories, which hold only history. */
 function displacedPlaces(state: State, group: Group, path: string): Place[] {
   if (hasOldRules(state)) return [];
   const names = path.split('/');
@@ -91,13 +94,13 @@ function displacedPlaces(state: State, group: Group, path: string): Place[] {
   return directories.filter(({ isDisplaced }) => isDisplaced).map((dir) => ({ dir, leaf }));
 }
 
-/** The versions of a removed file whose directory was displaced. */
+/** Returns the versions of a removed file whose directory was displaced. */
 export function displacedVersions(state: State, group: Group, name: string): readonly File[] {
   const found = displacedPlaces(state, group, pathOfFileName(name)).map((place) => state.entries.versions(place));
   return found.filter(({ length }) => length > 0).at(-1) ?? [];
 }
 
-/** Brings those to the present directory, if the name has no other versions there. */
+/** Moves a name's displaced versions into the present directory, unless the name has versions there. */
 export function adoptDisplaced(state: State, group: Group, name: string): void {
   const { entries } = state;
   const path = pathOfFileName(name);
@@ -109,12 +112,15 @@ function newestWith(files: readonly File[], manifestHash: string): File | undefi
   return files.filter(({ content }) => content.manifestHash === manifestHash).at(-1);
 }
 
-/** A daemon has this version whole: the one with this content that counts sharers. */
+/** Reports whether any of these versions has a complete copy of the file's content. */
 export function hasCopies(files: readonly File[], { content }: File): boolean {
   return files.some((file) => file.content.manifestHash === content.manifestHash && file.completeCount > 0);
 }
 
-/** What restore_file means: null is the version before the last save, or of a removed file the newest that this user may bring back. */
+/**
+ * Returns the version that `restore_file` names. A null `version` means the version before the last save, or for a
+ * removed file, the newest that this user may restore.
+ */
 export function versionMeant(
   state: State,
   { group, name, version }: { group: Group; name: string; version: number | null },
@@ -129,7 +135,10 @@ export function versionMeant(
   return last && isStartOfSave(last, listed) ? earlier.at(-2) : last;
 }
 
-/** Finder and Windows save through WebDAV by emptying the file, and then sending its content. */
+/**
+ * Reports whether an empty version is the first half of a save. Over WebDAV, Finder and Windows truncate a file and
+ * then send its content.
+ */
 function isStartOfSave({ content, writer, publishedAt }: File, next: File): boolean {
   return content.size === 0 && writer > 0 && writer === next.writer && next.publishedAt - publishedAt <= SAVE_MS_MAX;
 }
@@ -167,7 +176,7 @@ export function succeed(
   return next;
 }
 
-/** Version 1 of a file, which is not listed yet. */
+/** Creates version 1 of a file, without listing it. */
 export function newVersion(tx: Transaction, { dir, leaf }: Place, content: Content, publisher: User): File {
   const file = new Entry(dir, leaf, 'file', publisher);
   file.content = content;
@@ -195,7 +204,7 @@ function storedAttributes({ mtime, executable, hidden }: Attributes): EntryChang
   return { mtime, executable, wasHidden: hidden };
 }
 
-/** The group lists it no more, but it and who has it are remembered. @param removed the file left the group with it. */
+/** Turns the current version into an earlier one, which keeps its sharers. @param removed the file is being removed. */
 function retireFile(state: State, file: File, removed: boolean): void {
   // One commit may retire several versions of a name.
   const retired = Math.max(state.index, state.entries.summary(file).lastRetired + 1);
@@ -203,7 +212,7 @@ function retireFile(state: State, file: File, removed: boolean): void {
   state.entries.update(file, { retired, retiredAt: state.now, removed, ...noEntry });
 }
 
-/** How events name a file. */
+/** Returns the fields by which events name a file. */
 export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | 'hidden'>): {
   group_id: string;
   file_name: string;
@@ -212,7 +221,7 @@ export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | '
   return hidden ? { group_id: group.id, file_name: name, hidden } : { group_id: group.id, file_name: name };
 }
 
-/** Who has the same content from an earlier version has the later one. */
+/** Moves the sharers of earlier versions with the same content to `next`. */
 function gatherCopies(state: State, earlier: readonly File[], next: File): void {
   for (const file of earlier) {
     if (file === next || file.content.manifestHash !== next.content.manifestHash) continue;
@@ -225,8 +234,8 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
 }
 
 /**
- * The daemon has a newer version now, which took the place of the latest that it had; it says so when that one stays elsewhere. What
- * it has of older versions, to bring them back, is not touched by that.
+ * Removes the daemon's share of its latest earlier version, which the new version has replaced on its disk. If it keeps
+ * that copy elsewhere, it reports it again. Shares of older versions stay, for restores.
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
   for (const earlier of ownEarlier(state, file).reverse()) {
@@ -236,20 +245,21 @@ export function endLatestEarlierShare(state: State, file: File, daemon: Daemon):
   }
 }
 
-/** The daemon has no version of this file any more, the newest aside. */
+/** Removes the daemon's shares of all earlier versions of this file. */
 export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
   for (const earlier of ownEarlier(state, file))
     if (earlier.sharers.has(daemon)) state.entries.setShare(earlier, daemon, null);
 }
 
-/** The file leaves the group. Its versions can be brought back while somebody has one. */
+/** Removes a file from the listing. Its versions stay restorable while somebody has one. */
 export function retire(state: State, file: File): void {
   for (const { daemon, complete } of file.sharers.values()) if (!complete) state.entries.setShare(file, daemon, null);
   const { earlier, removed } = versionsAt(state, file);
   retireFile(state, file, true);
   const last = removed.at(-1);
   if (last !== undefined) {
-    // Nobody makes an end of what was removed before by sharing and removing another file of that name.
+    // Keep the earlier removed versions, so that nobody can destroy them by sharing and removing another file of that
+    // name.
     state.entries.update(last, { removed: false });
     const own = [...earlier, file];
     for (const one of own) state.entries.update(one, { version: last.version + one.version });
@@ -259,7 +269,7 @@ export function retire(state: State, file: File): void {
   makeRoom(state, file);
 }
 
-/** Of a removed file of which nobody has any version, nothing is left to bring back. */
+/** Deletes a removed file's versions once none has a copy or is pinned. */
 export function forgetLost(state: State, file: File): void {
   if (file.completeCount > 0 && file.removed) return;
   const { removed } = versionsAt(state, file);
@@ -274,7 +284,7 @@ export function makeRoom(state: State, place: Place): void {
   if (hasOldRules(state)) limitVersions(state);
 }
 
-/** @returns whether a version was forgotten. */
+/** Deletes the least valuable version of a place that has too many. @returns whether it deleted any. */
 export function thinVersions(state: State, place: Place): boolean {
   const { earlier, removed } = versionsAt(state, place);
   let isThinned = false;
@@ -288,10 +298,10 @@ export function thinVersions(state: State, place: Place): boolean {
   return isThinned;
 }
 
-/** One that no group lists. */
+/** Deletes a retired version, unless a snapshot needs it. */
 export function forgetVersion(state: State, file: File): void {
   if (file.isDeleted || isNeededBySnapshot(state, file)) return;
-  // Without a last one, the others would count as versions of the next file of that name.
+  // Pass the `removed` flag on, or the remaining versions would count as those of the next file of that name.
   const before = file.removed ? versionsAt(state, file).removed.at(-2) : undefined;
   if (before) state.entries.update(before, { removed: true });
   state.entries.delete(file);
@@ -299,7 +309,10 @@ export function forgetVersion(state: State, file: File): void {
   if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
 }
 
-/** One that nobody has, else the one that was the newest for the shortest time; the latest of them stay in any case. */
+/**
+ * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest LATEST_KEPT
+ * always stay.
+ */
 function leastMissed(state: State, versions: readonly File[]): File {
   const old = versions.slice(0, -LATEST_KEPT);
   if (state.version >= RULES_SINCE.trees) {
@@ -320,19 +333,19 @@ export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): bo
 }
 
 /**
- * For what changes the file: any member, where the group's owner allows that.
- * @param otherwise what one can do instead. @throws MtError FORBIDDEN
+ * Throws FORBIDDEN unless the user may change the file, as its publisher, as a manager, or because everyone may edit.
+ * @param otherwise what the user can do instead.
  */
 export function requireEditor(file: File, daemon: Daemon, todo: string, otherwise?: Otherwise): void {
   if (!mayEdit(file, daemon.user)) requirePublisher(file, daemon, todo, otherwise);
 }
 
-/** Suggests the command that ends the user's own share of the file. */
+/** Suggests the command that stops the user's own share of the file. */
 export const STOP_SHARING = Symbol('stop sharing');
 /** What a refused user can do instead. */
 type Otherwise = string | Advice | typeof STOP_SHARING;
 
-/** @throws MtError FORBIDDEN if the user may not change the file. */
+/** Throws FORBIDDEN unless the user is the file's publisher or manages the group. */
 export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: Otherwise): void {
   if (looksAfter(file, user)) return;
   const { group, name, publisher } = file;

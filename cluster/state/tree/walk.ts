@@ -4,20 +4,23 @@ import type { Directory, Separator } from '../model/directories.ts';
 import type { State } from '../model/state.ts';
 import { grouped, mapped } from '../storage/sequences.ts';
 
-/** `B` stands for a directory. */
+/** The source of a tree walk. `B` represents a directory, and `T` an item. */
 export interface Walk<B, T> {
   readonly separator: Separator;
-  /** What a directory itself has, sorted by name, from the name `from` on. */
+  /** Returns a directory's own items, sorted by name, starting at `from`. */
   items(branch: B, prefix: string, from: string): Iterable<T>;
-  /** Its subdirectories, sorted by name and separator, from that key on. */
+  /** Returns a directory's subdirectories, sorted by name plus separator, starting at `from`. */
   branches(branch: B, from: string): Iterable<readonly [name: string, branch: B]>;
-  /** The item's whole path or flat name. */
+  /** Returns the item's whole path or flat name. */
   keyOf(item: T): string;
-  /** An empty item that sorts before all in a directory. With it, a caller can stop among many directories that have no items. */
+  /** Returns a placeholder that sorts first in a directory, so that a caller can stop among many empty directories. */
   opening?(prefix: string): T | undefined;
 }
 
-/** The items at any depth whose key is not below `from`. @param prefix the branch's path and a separator; '' for the top. */
+/**
+ * Yields the items at any depth in key order, starting at `from`.
+ * @param prefix the branch's path and a separator; '' for the root.
+ */
 export function* walk<B, T>(source: Walk<B, T>, branch: B, prefix: string, from: string): Generator<T> {
   if (from > prefix && !from.startsWith(prefix)) return;
   const rest = from.slice(0, prefix.length) === prefix ? from.slice(prefix.length) : '';
@@ -41,13 +44,13 @@ function* descend<B, T>(source: Walk<B, T>, branch: B, prefix: string, from: str
   }
 }
 
-/** The subdirectories that flat names lead to. */
+/** Yields the subdirectories that are not displaced, in flat-name order. */
 export function* flatBranches(state: State, parent: Directory, from: string): Generator<readonly [string, Directory]> {
   for (const child of state.directories.childrenOf(parent, '\u2215', from))
     if (child.row!.displaced === 0) yield [child.name, child];
 }
 
-/** The same with the displaced ones, for reads of deleted files. */
+/** Like `flatBranches`, but includes displaced directories, for reads of deleted files. */
 export function allFlatBranches(state: State, parents: readonly Directory[], from: string) {
   const children = parents.map((parent) => state.directories.childrenOf(parent, '\u2215', from));
   return mapped(

@@ -50,7 +50,7 @@ interface Context {
   readonly publishers: Set<User>;
 }
 
-/** @returns the reason if it is refused; then nothing has changed. */
+/** Reverts one path. Returns null on success, or the reason for a refusal, which changes nothing. */
 function revertPath(tx: Transaction, context: Context, revert: Revert): string | null {
   const { path, expect, revision, from, entry } = revert;
   const { state } = tx;
@@ -117,7 +117,10 @@ function stepTo(goal: PathState | null, source: File | null, at: { path: string;
   return { op: 'put', ...at, ...content, mtime_ms: goal.mtime ?? 0, executable: goal.executable };
 }
 
-/** Unlike a commit's `put`, it does not make the caller a holder, and a deleted file returns to its publisher, whom it returns. */
+/**
+ * Restores a file's content and returns its publisher. Unlike a commit's `put`, it does not make the caller a holder,
+ * and a deleted file keeps its former publisher.
+ */
 function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: PathState, source: File): User {
   const { state } = tx;
   const { path, mtime, executable } = goal;

@@ -20,7 +20,7 @@ import { pathsOf, stateAt, wholeTree } from '../../tree/path-history.ts';
 import { treeOf } from '../../tree/tree.ts';
 import { memberOf } from './files.ts';
 
-/** Every change of a path looks at all of its group's. */
+/** Snapshots are limited because every change of a path checks all of its group's. */
 export const SNAPSHOTS_PER_GROUP_MAX = 256;
 
 export const snapshotRules = {
@@ -83,7 +83,7 @@ export const snapshotRules = {
   },
 } satisfies Partial<Rules>;
 
-/** No span may contain its revision yet. */
+/** Adds a snapshot. No span may contain its revision yet. */
 export function addSnapshot(state: State, snapshot: TreeSnapshot): void {
   snapshot.tree.snapshots.push(snapshot);
   state.records.insert(snapshot);

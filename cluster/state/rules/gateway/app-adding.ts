@@ -17,7 +17,7 @@ import { entryLike } from '../../tree/similar-names.ts';
 import { isUnused, numberedNames, numberedWith } from './numbered-names.ts';
 import { openSpool, requireRoomForSpool } from './spools.ts';
 
-/** @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN unless the edit creates a directory or touches the app password's own new file. */
 export function requireAddition(tx: Transaction, app: AppPassword, op: AppEdit['op'], path: string): void {
   const entry = tx.state.entries.at(app.terms.group, path);
   const isAllowed = op === 'mkdir' || (op === 'touch' && entry && isOwnNewFile(app, entry, tx.now));
@@ -25,8 +25,9 @@ export function requireAddition(tx: Transaction, app: AppPassword, op: AppEdit['
 }
 
 /**
- * If the group has this upload already, the spool becomes its holder: the earlier copies may be lost, and the phone may delete its own next.
- * @param hash in hex. @returns that file.
+ * Returns the file that already has this upload, if any, and makes the spool its holder: the earlier copies may be
+ * lost, and the phone may delete its own next.
+ * @param hash in hex.
  */
 export function holdRepeated(
   tx: Transaction,
@@ -43,7 +44,10 @@ export function holdRepeated(
   return file;
 }
 
-/** Where new content for this path goes. @throws MtError INVALID_NAME, FILE_EXISTS */
+/**
+ * Returns the path for an add-only upload: the requested path or a numbered form.
+ * @throws MtError INVALID_NAME, FILE_EXISTS
+ */
 export function pathToAdd(tx: Transaction, app: AppPassword, path: string): string {
   const { group } = app.terms;
   const taken = entryLike(tx.state, group, path);

@@ -53,13 +53,13 @@ export const appEditRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @throws MtError FORBIDDEN unless the password may write. */
+/** Runs `work` on behalf of the app password's user. @throws MtError FORBIDDEN unless the password may write. */
 function asUser<R>(tx: Transaction, { app }: OpenApp, work: (own: Transaction) => R): R {
   const { user, fingerprint } = app.terms;
   requireWritable(app);
   const own = new Transaction(tx.state, delegateOf(user, fingerprint));
   tx.state.stamp = { by: user.id, at: tx.now };
-  // A WebDAV client has listed the directory, and goes on writing to it or deletes it next.
+  // Keep emptied directories, since a WebDAV client may write to one that it has listed, or delete it next.
   tx.state.keepsEmptied = true;
   try {
     const result = work(own);
@@ -71,7 +71,7 @@ function asUser<R>(tx: Transaction, { app }: OpenApp, work: (own: Transaction) =
   }
 }
 
-/** @returns false if a removal has more to do. */
+/** Applies one edit. Returns false if a directory's removal is not complete yet. */
 function applyAppEdit(tx: Transaction, { app, root }: OpenApp, edit: Exclude<AppEdit, { op: 'note_use' }>): boolean {
   const { group } = app.terms;
   const named = { group_id: group.id, path: pathBelow(root, edit.path) };
@@ -115,24 +115,31 @@ function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expec
   }
 }
 
-/** Marks the version at the path, if this command has made it. */
+/** Records the app password as the writer of the path's version, if this command created that version. */
 function noteWriter({ state, index }: Transaction, { terms, writer }: AppPassword, path: string): void {
   const file = state.entries.at(terms.group, path)!;
   if (state.version >= RULES_SINCE.appWriters && file.began === index) state.entries.update(file, { writer });
 }
 
-/** A free path in the same directory. */
+/** Returns a free path in the same directory. */
 function besides(path: string, index: number): string {
   return join(parentOf(path), `moved at ${index}`);
 }
 
-/** `requireAccess` checks this for the page's `remove_file`. @throws MtError LOCKED */
+/**
+ * Checks the file's lock, as `requireAccess` would, and returns the payload for `remove_file`.
+ * @throws MtError LOCKED
+ */
 function requireUnlockedFile(tx: Transaction, entry: Entry): { group_id: string; file_name: string } {
   requireUnlocked(entry, tx.session().daemon.user);
   return { group_id: entry.group.id, file_name: fileNameOfPath(entry.path) };
 }
 
-/** @param moved may take another case of its own name. @throws MtError FILE_EXISTS, NO_SUCH_FILE */
+/**
+ * Checks that the path is free and its parent exists.
+ * @param moved an entry that may change the case of its own name.
+ * @throws MtError FILE_EXISTS, NO_SUCH_FILE
+ */
 function requireFreePlace({ state }: Transaction, group: Group, path: string, moved?: Entry): void {
   const parent = parentOf(path);
   if (parent !== '' && state.entries.at(group, parent)?.kind !== 'directory') {
@@ -142,7 +149,7 @@ function requireFreePlace({ state }: Transaction, group: Group, path: string, mo
   if (taken && taken.id !== moved?.id) throw exists(taken.path);
 }
 
-/** @returns what is at the path. @throws MtError VERSION_CONFLICT */
+/** Checks the precondition `expect`, and returns the entry at the path. @throws MtError VERSION_CONFLICT */
 function requireExpected({ state }: Transaction, group: Group, path: string, expect: Expected): Entry | undefined {
   const entry = state.entries.at(group, path);
   const isMet =
@@ -153,7 +160,10 @@ function requireExpected({ state }: Transaction, group: Group, path: string, exp
   throw new MtError('VERSION_CONFLICT', `"${path}" has changed in the group`);
 }
 
-/** The present path of a directory, by its entry id. @throws MtError NO_SUCH_FILE unless it is the password's, or below that. */
+/**
+ * Returns a directory's present path, given its entry id.
+ * @throws MtError NO_SUCH_FILE if it is outside the app password's scope.
+ */
 function requireDirectoryOf({ state }: Transaction, { app, root }: OpenApp, id: number): string {
   if (id === app.terms.entry) return root;
   const entry = state.entries.withId(app.terms.group, id);

@@ -1,7 +1,11 @@
-// The life of an app password. The log has only the hash of its secret. Unlike a link, it is never suspended: its user makes a new one.
+// The lifecycle of an app password. The log has only the hash of its secret. Unlike a link, it is never suspended: its
+// user creates a new one.
 //
-// It ends when it is retired, or the computer or browser that made it; when its user's password changes, or the user leaves the group; when
-// its directory is deleted or replaced; when its time is over; and in a new cluster.
+// An app password is revoked when:
+// - it, or the computer or browser that created it, is retired;
+// - its user changes password or leaves the group;
+// - its directory is deleted or replaced;
+// - it expires, or the state is recovered into a new cluster.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -77,7 +81,10 @@ export const appPasswordRules = {
   },
 } satisfies Partial<Rules>;
 
-/** After each command, so that no rule about accounts, members or the tree has to know of app passwords. */
+/**
+ * Revokes the app passwords that the command has invalidated. Runs after each command, so that the rules for accounts,
+ * members and the tree need not handle app passwords.
+ */
 export function revokeUnauthorizedAppPasswords(tx: Transaction): void {
   const { appPasswords } = tx.state;
   for (const event of [...tx.events]) {
@@ -92,7 +99,10 @@ export function revokeUnauthorizedAppPasswords(tx: Transaction): void {
   endAppPasswords(tx, homeless);
 }
 
-/** Ends the user's app passwords that have this key, or that the computer with this key has made. @param group null: in every group. */
+/**
+ * Revokes the user's app passwords that have this key or were created on this computer, and returns their number.
+ * @param group null for every group.
+ */
 export function endAppPasswordsOf(
   tx: Transaction,
   user: User,
@@ -117,7 +127,7 @@ export function expireAppPasswords(tx: Transaction): void {
   endAppPasswords(tx, expired);
 }
 
-/** @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT */
+/** Returns the directory at a path. @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT */
 function requireDirectory(state: State, group: Group, path: string): Entry {
   const entry = pathProblem(path) === null ? state.entries.at(group, path) : undefined;
   if (entry?.kind === 'directory') return entry;

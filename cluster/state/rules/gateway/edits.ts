@@ -92,7 +92,7 @@ export const editRules = {
   },
 } satisfies Partial<Rules>;
 
-/** One step that none of the commands above makes. @throws MtError as `requireAllowed` */
+/** Checks and applies a single step on behalf of the session. @throws MtError as `requireAllowed` */
 export function applyEdit(tx: Transaction, group: Group, step: LoggedStep): void {
   const { daemon } = tx.session();
   requireAllowed(tx, group, [step], step.path);
@@ -100,20 +100,25 @@ export function applyEdit(tx: Transaction, group: Group, step: LoggedStep): void
   tellCommitted(tx, group, daemon);
 }
 
-/** The file at `to` gets the content as a new version, and so keeps its history, its lock and its links. */
+/**
+ * Moves a file onto another. The target gets the content as a new version, and so keeps its history, lock and links.
+ */
 export function moveOnto(tx: Transaction, file: File, to: string): void {
   const { daemon } = tx.session();
   copyAndRemove(tx, daemon, file, to);
   tellCommitted(tx, file.group, daemon);
 }
 
-/** @throws MtError VERSION_CONFLICT, FORBIDDEN, LOCKED */
+/** Dry-runs the steps, and throws the first refusal. @throws MtError VERSION_CONFLICT, FORBIDDEN, LOCKED */
 export function requireAllowed(tx: Transaction, group: Group, steps: readonly LoggedStep[], path: string): void {
   const refusal = refusalOf(tx.state, group, tx.session().daemon, steps);
   if (refusal) throw errorOf(refusal, path);
 }
 
-/** The spool holds this file only. A commit would also list it for the group's other files with the same content. */
+/**
+ * Publishes an upload with the spool as its holder. Unlike a commit, it does not list the holder for other files with
+ * the same content.
+ */
 function publishSpooled(
   tx: Transaction,
   group: Group,
@@ -134,7 +139,10 @@ function publishSpooled(
   tellCommitted(tx, group, daemon);
 }
 
-/** A directory's move changes the revision of every path below it, but not the version that the sender has seen. */
+/**
+ * Translates a put's path and expected revision through the directory moves since `revision`. A move changes the
+ * revision of every path below it, but not the version that the sender has seen.
+ */
 function afterMoves(
   state: State,
   group: Group,
@@ -151,7 +159,10 @@ function afterMoves(
   return { path, expect: isSeen ? entry.pathRevision : expect };
 }
 
-/** As a folder does when a move is refused: most often a deleted file of the new name can still be restored. */
+/**
+ * Moves a file as a put and a remove, as a folder does when a move is refused. The usual cause is a restorable deleted
+ * file of the new name.
+ */
 function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string): void {
   const { group, path, content, mtime, executable } = file;
   const replaced = tx.state.entries.at(group, to);
@@ -174,7 +185,10 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
   applyStep(tx, group, daemon, remove, new Set());
 }
 
-/** One plain name in the directory, which no file has or had: a visitor replaces nothing, and continues no history. */
+/**
+ * Returns a path directly in the directory that no file has or had, so that a visitor replaces nothing and continues no
+ * history.
+ */
 function freePath(tx: Transaction, group: Group, directory: string, name: string): string {
   for (const numbered of [name, ...numberedNames(name, tx.index)]) {
     const path = directory === '' ? numbered : `${directory}/${numbered}`;

@@ -1,15 +1,16 @@
-// The keys of the gateways that an operator has recorded (log rules 5).
+// The gateway keys that the cluster admin has registered (log rules 5).
 //
-// The trackers never see content, so they take an upload's manifest on trust, and a group has a content under every name that is published
-// with its hash. A member may read all of the group anyway. A sender who is confined to a directory, and who made up the manifest, would get
-// any content whose manifest it knows or guesses. So only a recorded gateway, which hashes the bytes that it received, publishes for one.
+// Trackers never see content, so they trust an upload's manifest, and a group serves a content under every name
+// published with its hash. A member may read the whole group anyway. But a sender who is confined to a directory could
+// obtain any content by submitting a manifest that it knows or guesses. So only a registered gateway, which hashes the
+// bytes that it received, may publish for such a sender.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { GatewayKeys } from '../../model/gateway-records.ts';
 import type { State } from '../../model/state.ts';
 
-/** The oldest makes room. A gateway that was set up anew has a new key. */
+/** The most registered keys, beyond which the oldest is evicted. A reinstalled gateway has a new key. */
 const KEYS_MAX = 32;
 
 export function recordGatewayKey({ gateway }: State, fingerprint: string): void {
@@ -17,13 +18,16 @@ export function recordGatewayKey({ gateway }: State, fingerprint: string): void 
   gateway.setKeys(new GatewayKeys([...others, fingerprint].slice(-KEYS_MAX)));
 }
 
-/** @param fingerprint null: all of them. */
+/** Unregisters a gateway key, or all keys if `fingerprint` is null. */
 export function forgetGatewayKey({ gateway }: State, fingerprint: string | null): void {
   if (gateway.keys === null) return;
   gateway.setKeys(new GatewayKeys(gateway.keys.filter((key) => fingerprint !== null && key !== fingerprint)));
 }
 
-/** Until a first key is recorded, every key counts, so that a gateway that was set up under release 0.4.0 goes on taking uploads through links. */
+/**
+ * Reports whether a key is accepted as a gateway's. Until the first key is registered, every key is, so that a gateway
+ * set up under release 0.4.0 still takes uploads through links.
+ */
 export function countsAsGateway({ gateway }: State, fingerprint: string): boolean {
   return gateway.keys?.includes(fingerprint) ?? true;
 }

@@ -1,9 +1,10 @@
-// Keeps a link that shows later content or takes uploads with its own entry. It must never show, or add to, whatever takes that entry's name.
+// Keeps links that show later content or take uploads bound to their own entry. Such a link must never expose, or add
+// to, whatever takes that entry's name.
 //
 //   its entry is         | `newest`, `upload` | live
 //   saved, by any method | stays              | stays
-//   moved                | ends               | follows
-//   deleted or replaced  | ends               | is suspended
+//   moved                | is revoked         | follows
+//   deleted or replaced  | is revoked         | is suspended
 import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
@@ -16,7 +17,7 @@ import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
 import { endLink, suspendLink } from './links.ts';
 
-/** After each command. */
+/** Rebinds, suspends or revokes the links whose entries were moved, deleted or replaced. Runs after each command. */
 export function followLinkTargets(tx: Transaction): void {
   const { state } = tx;
   const { vacated, replaced, entered } = state.gateway;
@@ -37,7 +38,7 @@ export function followLinkTargets(tx: Transaction): void {
   entered.clear();
 }
 
-/** A rename that is applied as a new file and a removal. Call it between the two. */
+/** Rebinds a file's live links for a rename that is applied as a put and a remove. Call it between the two. */
 export function carryLiveLinks({ gateway }: State, { group, path }: Entry, to: string): void {
   for (const link of gateway.linksIn(group.id)) {
     const { isLive, isDirectory } = link.terms;
@@ -49,7 +50,10 @@ function isWithin(path: string, roots: ReadonlySet<string> | undefined): boolean
   return path !== '' && roots !== undefined && (roots.has(path) || isWithin(parentOf(path), roots));
 }
 
-/** One commit may put another entry in the place of the link's. A new one in a file's place is a save, or an unpacked bundle. */
+/**
+ * Reports whether the link's path still has the same entry, which a single commit could have swapped. A new entry in a
+ * file's place counts as the same: it is a save, or an unpacked bundle.
+ */
 function keepsEntry(state: State, link: Link): boolean {
   const { group, path, revision } = link.terms;
   if (!hasTarget(state, link, state.index)) return false;
@@ -75,7 +79,9 @@ function lose(tx: Transaction, link: Link, loss: NonNullable<Link['loss']>): voi
   suspendLink(tx, link, { loss });
 }
 
-/** The last path of a link without an entry moves with its directory, since that is where a restore brings the entry back. */
+/**
+ * Moves the last path of a link without an entry along with its directory, since a restore brings the entry back there.
+ */
 function followParent(state: State, link: Link): void {
   const { group, path, isDirectory } = link.terms;
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
@@ -87,7 +93,7 @@ function followParent(state: State, link: Link): void {
   }
 }
 
-/** The entry that was at this path before the command, wherever it is now. */
+/** Returns the entry that was at this path before the command, wherever it is now. */
 function successorOf(state: State, group: Group, path: string): Entry | undefined {
   const before = stateOfPath(state, group, path, state.index - 1);
   const entry = before ? state.entries.withId(group, before.id) : undefined;

@@ -1,13 +1,13 @@
-// The life of a link: who may make one, and when it ends. The log has only hashes of its secret and password.
+// The lifecycle of a link. The log has only hashes of its secret and password.
 //
-//   active ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ ended
-//    │  ▲                                                                                              ▲
-//    │  └──resumed──┐                                                                                  │
-//    └──────────▶ suspended ────────────────────────────the same───────────────────────────────────────┘
+//   active ──revoked, expired, its maker lost the right, or its content was purged──▶ ended
+//    │  ▲                                                                               ▲
+//    │  └──resumed──┐                                                                   │
+//    └──────────▶ suspended ────────────────────the same causes─────────────────────────┘
 //
-// A link that shows later content or takes uploads is suspended when its computer is retired, when its maker's password is reset, and in a
-// recovery. Any link is when its maker is suspended or removed, or its computer is reported as stolen.
-// link-targets.ts has what happens to it when its entry is deleted, moved or replaced.
+// A link that shows later content or takes uploads is suspended when its computer is retired, when its maker's password
+// is reset, and in a recovery. Every link is suspended when its maker is suspended or removed, or its computer is
+// reported as stolen. link-targets.ts handles a deleted, moved or replaced entry.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -88,7 +88,7 @@ export const linkRules = {
     return { link_id: id, expires_at: terms.expiresAt, gateway_url: url };
   },
 
-  /** Always an error, as `login_failed`. */
+  /** Counts a wrong link password, and always throws, like `login_failed`. */
   unlock_failed(tx, { link_id, remote, visitor }) {
     const attempt = { userId: `/${link_id}`, fingerprint: tx.actor.fingerprint!, remote, visitor };
     requireNotThrottled(tx.state, attempt);
@@ -101,7 +101,7 @@ export const linkRules = {
     return {};
   },
 
-  /** Changes only the date, so a suspended link stays suspended. */
+  /** Postpones a link's expiry. A suspended link stays suspended. */
   extend_link(tx, { group_id, link_id, life_ms }) {
     const link = requireManagedLink(tx, group_id, link_id, 'extend');
     const { endsAt, expiresAt, maker, path } = link.terms;
@@ -119,7 +119,7 @@ export const linkRules = {
     return { expires_at };
   },
 
-  /** Binds the link to what is at its last path. A fixed link keeps its version. */
+  /** Resumes a suspended link, and binds it to the entry at its last path. A fixed link keeps its version. */
   resume_link(tx, { group_id, link_id, entry }) {
     const { state } = tx;
     const link = requireManagedLink(tx, group_id, link_id, 'resume');
@@ -131,7 +131,7 @@ export const linkRules = {
     if (isTakenOver) requireRightToLink(state, group, user, 0);
     if (mode !== 'fixed') state.gateway.bind(link, { path, isDirectory: requireSeen(tx, link, entry) });
     if (isTakenOver) state.gateway.setMaker(link, user, fingerprint);
-    // The link now rests on this computer's word too, and on that alone if its first one was retired.
+    // The link now depends on this computer too, or on this one alone if the original was retired.
     else if (user === maker && ![fingerprint, ''].includes(link.terms.computer))
       state.gateway.setComputer(link, link.doubt === 'retired' ? fingerprint : '');
     state.gateway.setSuspension(link, { loss: null, doubt: null });
@@ -140,8 +140,9 @@ export const linkRules = {
   },
 
   /**
-   * After the backup, any link or app password may have ended, or its entry may have been replaced.
-   * Any folder may have changes to publish again, so none counts as up to date, and `mt wait` waits for it before a link is resumed.
+   * Suspends links and revokes app passwords and login codes after a restore. Any of them may have been revoked since
+   * the backup, or had its entry replaced. Folders may have changes to republish, so none counts as up to date, and `mt
+   * wait` waits for them before a link is resumed.
    */
   suspend_links(tx) {
     for (const folder of tx.state.folders.values()) {
@@ -176,7 +177,10 @@ export const linkRules = {
   },
 } satisfies Partial<Rules>;
 
-/** After each command, so that no rule about members has to know of links. An ended link does not return with the right. */
+/**
+ * Permanently revokes the links whose makers have lost the right to create links. Runs after each command, so that the
+ * membership rules need not handle links.
+ */
 export function revokeUnauthorizedLinks(tx: Transaction): void {
   const { state } = tx;
   for (const event of [...tx.events]) {
@@ -203,14 +207,17 @@ export function suspendLinksOf(
   return links.length === 0 ? {} : { suspended_links };
 }
 
-/** After a password reset, any of the user's computers may have been somebody else's. @returns how many links are suspended. */
+/**
+ * Suspends a user's non-fixed links after a password reset, since an attacker may have created them. Returns their
+ * number.
+ */
 export function suspendLinksOfUser(tx: Transaction, user: User): number {
   const links = openLinksOf(tx.state, user, null);
   for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
   return links.length;
 }
 
-/** The user's links that show later content or take uploads. @param group null: in all of the user's groups. */
+/** Returns the user's links that show later content or take uploads. @param group null for all of the user's groups. */
 function openLinksOf(state: State, user: User, group: Group | null): Link[] {
   return (group ? [group.id] : [...user.groups].map(({ id }) => id).sort(compareText))
     .flatMap((groupId) => state.gateway.linksIn(groupId))
@@ -218,8 +225,9 @@ function openLinksOf(state: State, user: User, group: Group | null): Link[] {
 }
 
 /**
- * A link must not show whatever takes the purged path's name later. A fixed link also ends if its file or directory was purged under a
- * later name. @param spans those that the purge has deleted.
+ * Revokes the links at or below a purged path, which must not show whatever takes that name later. A fixed link is also
+ * revoked if its entry was purged under a later name.
+ * @param spans the spans that the purge has deleted.
  */
 export function endPurgedLinks(tx: Transaction, group: Group, purged: string, spans: readonly Span[]): void {
   const { state } = tx;
@@ -239,7 +247,7 @@ export function endPurgedLinks(tx: Transaction, group: Group, purged: string, sp
   }
 }
 
-/** Where the directory that a fixed link shows is now. */
+/** Returns the present paths of the directory that a fixed link shows. */
 function presentPathsOf(state: State, { terms: { group, mode, path, revision } }: Link): string[] {
   if (mode !== 'fixed') return [];
   const { stays } = narrow(state, wholeTree(state, group), path, { since: revision, until: revision });
@@ -259,7 +267,7 @@ export function isExpiryDue({ gateway }: State, elapsedMs: number): boolean {
   return Math.min(link?.terms.endsAt ?? Infinity, session?.gateway?.endsAt ?? Infinity) <= elapsedMs;
 }
 
-/** Ends the links and the browsers' sessions whose time is over. */
+/** Removes expired links and browser sessions. */
 export function expireLinksAndBrowsers(tx: Transaction): void {
   const { state } = tx;
   for (let count = 0; count < EXPIRED_PER_COMMAND_MAX && isExpiryDue(state, tx.elapsed); count++) {
@@ -286,7 +294,7 @@ function tellEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
   tx.emit({ type: 'link_ended', ...about, maker: maker.id, fingerprint, reason });
 }
 
-/** @throws MtError NO_SUCH_LINK, FORBIDDEN */
+/** Returns the link if the caller created it or manages its group. @throws MtError NO_SUCH_LINK, FORBIDDEN */
 function requireManagedLink(
   tx: Transaction,
   groupId: string,
@@ -301,14 +309,20 @@ function requireManagedLink(
   throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
 }
 
-/** @returns whether visitors will see a directory. @throws MtError VERSION_CONFLICT unless the caller has seen what is there. */
+/**
+ * Checks that the link's path has the entry that the caller saw, and returns whether it is a directory.
+ * @throws MtError VERSION_CONFLICT
+ */
 function requireSeen(tx: Transaction, { terms: { group, path, mode } }: Link, entry: number): boolean {
   const isDirectory = requireLinkable(tx, group, path, mode);
   if (path === '' || tx.state.entries.at(group, path)!.id === entry) return isDirectory;
   throw new MtError('VERSION_CONFLICT', `Something else is at "${path}" now`, 'Look at it, and resume the link again.');
 }
 
-/** @param addedCount how many more links the group will have. */
+/**
+ * Throws FORBIDDEN unless the user may have another link in the group.
+ * @param addedCount how many links the group gains.
+ */
 function requireRightToLink(state: State, group: Group, user: User, addedCount = 1): void {
   const { gateway } = state;
   if (!mayLink(state, group, user)) {
@@ -331,7 +345,10 @@ function requireRightToLink(state: State, group: Group, user: User, addedCount =
   );
 }
 
-/** @returns whether visitors see a directory. @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT */
+/**
+ * Checks that a link of this mode can point to the path, and returns whether visitors see a directory.
+ * @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT
+ */
 function requireLinkable(tx: Transaction, group: Group, path: string, mode: LinkMode): boolean {
   if (path === '') return true;
   const { entry } = findEntry(tx.state, tx.actor, { group_id: group.id, path, revision: null });

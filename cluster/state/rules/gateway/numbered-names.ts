@@ -8,19 +8,19 @@ import { entryLike } from '../../tree/similar-names.ts';
 /** Beyond this many files of one name, a file is numbered by the log index. */
 const NUMBERED_MAX = 20;
 
-/** The names to try after the name itself. They may be too long. */
+/** Returns the names to try after the name itself. They may be too long to be valid. */
 export function numberedNames(name: string, logIndex: number): string[] {
   const { before, after } = aroundNumber(name);
   const numbers = Array.from({ length: NUMBERED_MAX - 1 }, (_, at) => at + 2);
   return [...numbers, logIndex].map((number) => `${before}${number}${after}`);
 }
 
-/** Whether no entry has the path, and no file that can be restored had it. */
+/** Reports whether neither an entry nor a restorable file has the path. */
 export function isUnused(state: State, group: Group, path: string): boolean {
   return state.entries.versions(state.entries.place(group, path)).length === 0 && !entryLike(state, group, path);
 }
 
-/** The file with this content whose path is a numbered form of this one. @param hash in hex. */
+/** Returns the file with this content whose path is a numbered form of `path`. @param hash in hex. */
 export function numberedWith({ entries }: State, group: Group, path: string, hash: string): Entry | undefined {
   const place = entries.place(group, path);
   if (!place) return undefined;

@@ -1,5 +1,5 @@
-// Spools: a gateway as the holder of one user's uploads. A spool is a session, so that peers find it as they find any daemon, but nothing
-// accepts its id. Its key may only report presence, ask about what it holds, and give that up.
+// A spool represents a gateway as the holder of one user's uploads. It is a session, so that peers find it like any
+// daemon, but its id grants no access. Its key may only report presence, and query and release what it holds.
 import { isMtError, MtError, withCommand } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { SPOOLED_PATHS_MAX, type SpoolClaim } from '../../../../codec/tracker/gateway-rpc.ts';
@@ -23,7 +23,10 @@ import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { countsAsGateway } from './gateway-keys.ts';
 
-/** The spools of one user. Anybody with an upload link can bring a key, so visitors leave room for the user's own uploads. */
+/**
+ * Spools per user. Anyone with an upload link can bring a key, so the lower limit reserves capacity for the user's own
+ * uploads.
+ */
 const SPOOLS_MAX = { member: 64, visitor: 32 } as const;
 
 interface SpoolParams {
@@ -61,7 +64,7 @@ export const spoolRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @throws MtError FORBIDDEN, before any change. */
+/** Throws FORBIDDEN, before any change, unless the user has a spool with this key or may open one. */
 export function requireRoomForSpool(state: State, user: User, fingerprint: string, by: keyof typeof SPOOLS_MAX): void {
   if (findSpool(state, fingerprint, user.id)) return;
   requireUnusedKey(state, user, fingerprint);
@@ -71,7 +74,10 @@ export function requireRoomForSpool(state: State, user: User, fingerprint: strin
   throw new MtError('FORBIDDEN', `${spools.length} gateways hold uploads of ${user.id} already`, advice);
 }
 
-/** An upload counts as a new login of a spool that was retired from the group. */
+/**
+ * Returns the user's spool at this key, online, creating it if needed. For a spool that was retired from the group, an
+ * upload counts as a new login.
+ */
 export function openSpool(
   tx: Transaction,
   group: Group,
@@ -106,8 +112,9 @@ function renewSpool(
 }
 
 /**
- * A member leaves, and a spool may have the only copy of an acknowledged upload. The same gateway goes on holding it, for the group's
- * owner. If the owner can have no further spool, the copies end like those of the member's computers.
+ * Transfers a leaving member's spooled copies to the group's owner at the same gateway, since a spool may have the only
+ * copy of an acknowledged upload. If the owner cannot have another spool, the copies are dropped like those on the
+ * member's computers.
  */
 export function handOverSpools(tx: Transaction, group: Group, { from, to }: { from: User; to: User }): void {
   const { state } = tx;
@@ -147,12 +154,15 @@ function talliesHeld(state: State, group: Group, daemon: Daemon) {
   return state.tallies.of({ id: group.number }).filter(({ sharers }) => state.sharerSets.get(sharers).has(daemon));
 }
 
-/** Whether a spool may call the group's computers, and ask the trackers about them. */
+/** Reports whether a spool may dial the group's computers and query the trackers about them. */
 export function mayReachMembers(state: State, group: Group, daemon: Daemon): boolean {
   return daemon.user.groups.has(group) && (!isConfined(state, daemon) || talliesHeld(state, group, daemon).length > 0);
 }
 
-/** Whether somebody who is no member may have chosen a spool's key. It then learns only of what it holds, and can claim nothing else. */
+/**
+ * Reports whether a non-member may have chosen the spool's key. Such a spool sees only what it holds, and can claim
+ * nothing else.
+ */
 function isConfined(state: State, { session, fingerprint }: Daemon): boolean {
   return session?.gateway?.isInherited === true || !countsAsGateway(state, fingerprint);
 }
@@ -161,7 +171,7 @@ function holds(state: State, group: Group, daemon: Daemon, hash: string): boolea
   return [...samplesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
 }
 
-/** The current files with this content that any spool at the daemon's key holds. */
+/** Returns the current files with this content that any spool at the daemon's key holds. */
 function currentAtKey(state: State, group: Group, { fingerprint }: Daemon, hash: string): File[] {
   const isAtKey = (daemon: Daemon) => daemon.fingerprint === fingerprint && isSpool(daemon);
   return [...samplesWith(state, group, hash)].filter(
@@ -169,7 +179,10 @@ function currentAtKey(state: State, group: Group, { fingerprint }: Daemon, hash:
   );
 }
 
-/** A computer without a folder serves a content only under the names that it fetched, so a copy under another name is not enough. */
+/**
+ * Reports whether only spools have this file. A copy under another name does not count, since a computer without a
+ * folder serves a content only under the names that it fetched.
+ */
 function isOnlySpooled({ sharers }: File): boolean {
   return sharers.values().every(({ daemon, complete }) => !complete || isSpool(daemon));
 }
@@ -178,7 +191,7 @@ function isSpool({ session }: Daemon): boolean {
   return session?.gateway?.kind === 'spool';
 }
 
-/** The gateway may not have noticed a handover, so a content leaves the spools of all users at its key. */
+/** Releases a content from all users' spools at this key, since the gateway may not have noticed a handover. */
 function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
   const sharers = [...samplesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
   for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
@@ -186,7 +199,7 @@ function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, ha
   }
 }
 
-/** @throws MtError NOT_LOGGED_IN, NO_SUCH_GROUP, NOT_MEMBER */
+/** Returns the gateway's spool for a user, and the group. @throws MtError NOT_LOGGED_IN, NO_SUCH_GROUP, NOT_MEMBER */
 export function requireSpool(state: State, fingerprint: string, { user_id, group_id }: SpoolParams) {
   const daemon = findSpool(state, fingerprint, user_id)?.daemon;
   if (!daemon) throw new MtError('NOT_LOGGED_IN', `This gateway holds no uploads of ${user_id}`);
@@ -195,7 +208,7 @@ export function requireSpool(state: State, fingerprint: string, { user_id, group
   return { daemon, group };
 }
 
-/** The result of `check_spooled`, without the ticket. It names no file but those that the gateway holds. */
+/** Returns the result of `check_spooled`, without the ticket. It names only files that the gateway holds. */
 export function checkSpooled(
   state: State,
   fingerprint: string,
@@ -213,7 +226,7 @@ export function checkSpooled(
   const contents = params.hashes.map((hash, at) => {
     if (!isTold[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
     const held = currentAtKey(state, group, daemon, toHex(hash));
-    // Those that keep the content in the spool come first, so that the gateway proposes no eviction that would be refused.
+    // Files that depend on the spool come first, so that the gateway proposes no eviction that would be refused.
     held.sort((a, b) => Number(isOnlySpooled(b)) - Number(isOnlySpooled(a)));
     const paths = held.slice(0, SPOOLED_PATHS_MAX).map(({ path }) => path);
     return {
@@ -231,7 +244,7 @@ export function checkSpooled(
   return { index, contents, holders: computers, epoch: group.epoch };
 }
 
-/** A page of `list_spool_claims`. It goes by hash, since files change their paths and their other holders between two pages. */
+/** Returns a page of `list_spool_claims`, ordered by hash, since paths and other holders may change between pages. */
 export function listSpoolClaims(
   state: State,
   fingerprint: string,

@@ -1,5 +1,5 @@
-// Adding an existing account to a group, without an invitation. The membership records who did it: the person is told, and a group from
-// a stranger does not appear on the person's computers unasked.
+// Adds an existing account to a group without an invitation. The membership records who added it, so that the person is
+// notified, and a stranger's group does not appear on their computers without consent.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManager } from '../../access/guards.ts';
@@ -31,7 +31,7 @@ export const additionRules = {
     return {};
   },
 
-  /** From an operator. Again with the same role: nothing changes. */
+  /** Adds a member for the cluster admin. Idempotent for the same role. */
   grant_membership(tx, { group_id, user_id, role }) {
     const group = requireGroup(tx.state, group_id);
     const user = requirePerson(tx.state, user_id);
@@ -47,7 +47,7 @@ export function requireOutside(group: Group, user: User): void {
   throw new MtError('ALREADY_MEMBER', `${user.id} is already a member of ${group.id}`);
 }
 
-/** @param author null for the cluster key. */
+/** Adds a member, and records who did. @param author null for the cluster admin. */
 export function addMember(
   tx: Transaction,
   { group, user, role }: { group: Group; user: User; role: Role },
@@ -63,7 +63,10 @@ export function addMember(
   tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id, role });
 }
 
-/** Only groups that the user has accepted count. Otherwise a stranger would be trusted from the second addition on. */
+/**
+ * Reports whether the author can write to a group that the user has accepted. If other groups counted, a stranger would
+ * be trusted from the second addition on.
+ */
 function editsWith(author: User, user: User): boolean {
   return [...user.groups].some((group) => group.members.get(author.id)?.isReader === false && isAccepted(group, user));
 }

@@ -1,4 +1,4 @@
-// The end of a group. It leaves the state and its members' quotas at once. Its rows, which nothing leads to any more, are erased by a job.
+// Deletes a group. It leaves the state and its members' quotas at once, and a job erases its now unreachable rows.
 
 import { prefixOf } from '../../model/content-index.ts';
 import type { EntryRow } from '../../model/entry.ts';
@@ -9,7 +9,7 @@ import { LIMIT } from '../../storage/database.ts';
 import type { Receipt } from '../../storage/table.ts';
 import { removeLock } from '../../tree/lock-records.ts';
 
-/** Its members and their shares must have gone before. */
+/** Deletes a group whose members and shares are already gone, and starts the job that erases its rows. */
 export function dissolve(state: State, group: Group): void {
   const { tree } = group;
   state.tidy();
@@ -23,10 +23,10 @@ export function dissolve(state: State, group: Group): void {
   if (tree !== null || !group.counts.isBlank) startJob(state, { kind: 'erase', tree: group.number, subject: '' });
 }
 
-/** Deletes rows of a group that has ended, table by table. @returns whether none is left. */
+/** Erases a deleted group's rows, table by table, within the budget. @returns whether none is left. */
 export function erase(state: State, tree: number): boolean {
   const { entries, spans, events, directories, sharerSets, tallies, revisions, purges } = state;
-  /** @returns false if the budget is used up. */
+  /** Removes all selected rows. Returns false if the budget runs out first. */
   const drain = <T>(select: (limit: number) => T[], remove: (row: T) => void): boolean => {
     for (let rows = select(1_000); rows.length > 0; rows = select(1_000)) {
       for (const row of rows) {

@@ -1,5 +1,5 @@
-// A group's history as members see it: who published, replaced, fetched and removed what, and who joined and left. expiry.ts ends it after
-// 30 days. The whole log is kept for audits (cluster/persistence/history.ts).
+// A group's history as members see it: who published, replaced, fetched and removed what, and who joined and left.
+// expiry.ts deletes events after 30 days. The whole log is kept for audits (cluster/persistence/history.ts).
 
 import type { HistoryType } from '../../../../codec/tracker/file-reads.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
@@ -34,10 +34,10 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   link_ended: 'unlinked',
 };
 
-/** Remembers what a command did, from the events that it told. */
+/** Adds a command's events to their groups' histories. */
 export function rememberEvents({ state, events, by, causes }: Transaction, command: Command): void {
   if (state.version < RULES_SINCE.fileVersions || events.length === 0) return;
-  // What ends with an account ends as if its user had left.
+  // Attribute the effects of removing an account to its user, as if the user had left.
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;
   for (const [position, event] of events.entries()) {
     const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
@@ -49,7 +49,8 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
     if (event.type === 'role_changed' && command.type !== 'operator_add_member') continue;
     if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;
-    // A copy that stays beside a newer version is told anew: nothing was fetched. Whoever fetches one begins in part.
+    // A daemon re-reports a copy that it keeps beside a newer version. That is no fetch, which starts as a partial
+    // share.
     if (event.type === 'share_started' && fetched !== undefined && fetched.retired > 0) continue;
     const about = event as { group_id: string; file_name?: string; user_id?: string; hidden?: true };
     const file = about.file_name ?? '';

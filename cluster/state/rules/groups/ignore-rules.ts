@@ -9,7 +9,7 @@ import { IgnoreRule } from '../../model/tree-records.ts';
 import { raiseRevision, treeOf } from '../../tree/tree.ts';
 
 export const ignoreRules = {
-  /** Later rules override earlier ones, so adding a rule again moves it to the end. */
+  /** Adds and removes rules. Later rules override earlier ones, so adding an existing rule moves it to the end. */
   change_ignore_rules(tx, { group_id, add, remove }) {
     const { state } = tx;
     requireTreeRules(state, 'Changing ignore rules');

@@ -1,5 +1,6 @@
-// Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges` remembers its contents,
-// so that every daemon deletes its own bytes whenever it asks. Tombstones and events stay; they have only names and hashes.
+// Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges`
+// records its contents, so that every daemon deletes its own bytes when it next checks. Tombstones and events stay,
+// since they have only names and hashes.
 import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
 import type { KeptContent } from '../../../../codec/tracker/purge-rpc.ts';
 import { requireSession } from '../../access/guards.ts';
@@ -28,7 +29,7 @@ export const purgeRules = {
       for (const span of place.spans) state.spans.delete(group, span);
       for (const version of place.versions) state.entries.delete(version);
     }
-    // Tickets for the purged contents end with the epoch.
+    // A new epoch invalidates the tickets for the purged contents.
     state.setEpoch(group, tx.index);
     const name = fileNameOfPath(payload.path);
     const about = { ...placeOf({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
@@ -50,7 +51,7 @@ export function previewPurge(state: State, actor: Actor, params: Payloads['purge
   const kept = places.flatMap(({ path, contents }): KeptContent[] => {
     const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastMarkOf(hash) ? [] : hash)));
     const twins = [...hashes].flatMap((hash) => twinOutside(state, group, hash, params.path) ?? []);
-    // An empty file tells nothing.
+    // An empty file reveals nothing.
     const others = twins.filter(({ content }) => content.size > 0).sort((a, b) => b.retired - a.retired);
     return [
       ...new Map(others.map((twin) => [twin.path, { path, used_by: twin.path, current: twin.retired === 0 }])).values(),

@@ -37,7 +37,10 @@ function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin
   giveRole(tx, member, role);
 }
 
-/** For a member who is not the owner. No invitation that exists now undoes it. */
+/**
+ * Sets the role of a member other than the owner, and bars that user from the existing invitations, which could undo
+ * it.
+ */
 export function giveRole(tx: Transaction, member: Member, role: Role): void {
   const { group } = member;
   if (role !== 'admin') endInvitationsInto(tx, group, member.user);

@@ -1,11 +1,12 @@
-// The server's store: its account, its one computer, and its seats.
+// The server's store: its account, its single computer, and its group memberships.
 //
 //   waiting ──created while registration is closed; admit_group──▶ on ──store_group off──▶ off
 //      ▲                                                           ▲                        │
 //      └──────────────never admitted, and registration is open─────┴─────store_group on─────┘
 //
-// While anybody can create an account, a stranger could fill the server's disk, so an operator admits each group. When a seat ends, no file
-// leaves the group: the store's directory stays, and the next seat declares its copies again.
+// While registration is open, a stranger could fill the server's disk, so an administrator must admit each group. When
+// the store leaves a group, no file is removed: the store's directory stays, and it declares its copies again when it
+// rejoins.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireMember, requireOwner } from '../../access/guards.ts';
@@ -22,13 +23,13 @@ import { endKeeping } from '../files/keeping.ts';
 import { retireOwn } from './computers.ts';
 import { removeSharers } from './leaving.ts';
 
-/** Of the files that only the store has, a refusal names this many. */
+/** The most files that an error names as held only by the store. */
 const LISTED_MAX = 10;
-/** Nothing is ever compared with it. */
+/** The store's placeholder password, which is never checked. */
 const NO_PASSWORD = { n: 0, r: 0, p: 0, salt: '', hash: '', version: 0 };
 
 export const storeRules = {
-  /** It replaces the earlier code. Again with the same id: nothing changes. */
+  /** Replaces the store's login code, creating its account if needed. Idempotent for the same id. */
   store_code(tx, { invitation_id, secret_hash, life_ms, beside = '' }) {
     const { state } = tx;
     if (state.store?.codeId === invitation_id) return {};
@@ -61,7 +62,7 @@ export const storeRules = {
     return { session: id, epoch: tx.index };
   },
 
-  /** The seats stay, so the next login resumes every group. */
+  /** Retires the store's computer. Its memberships stay, so the next login resumes every group. */
   retire_store(tx, { force }) {
     const user = tx.state.store?.user;
     if (user === undefined) return {};
@@ -102,13 +103,16 @@ export const storeRules = {
   },
 } satisfies Partial<Rules>;
 
-/** For a new team group. Without a store or a refusal it changes nothing, as under earlier rules. */
+/**
+ * Adds the store to a new team group, or records the opt-out. With neither a store nor an opt-out it changes nothing,
+ * as under earlier rules.
+ */
 export function chooseAtCreation(tx: Transaction, group: Group, isWanted: boolean): void {
   if (!isWanted) choiceToChange(tx.state, group).isDeclined = true;
   else if (tx.state.policy.byInvitation) addStoreMember(tx, group);
 }
 
-/** Does nothing without a seat. */
+/** Removes the store from a group, if it is there. */
 export function removeStoreMember(tx: Transaction, group: Group): void {
   const { state } = tx;
   const { storeMember } = group;
@@ -121,7 +125,7 @@ export function removeStoreMember(tx: Transaction, group: Group): void {
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed: true, epoch: group.epoch });
 }
 
-/** The store's account, if this is its unused code. */
+/** Returns the store's account if this is its unused code, else null. */
 export function storeWithCode({ store }: State, id: string, secretHash: string): StoreAccount | null {
   return store?.codeId === id && store.secretHash === secretHash ? store : null;
 }
@@ -134,7 +138,11 @@ export function invalidStoreCode(): MtError {
   );
 }
 
-/** @param beside a group that this daemon receives goes on waiting, so that the server does not store it twice. */
+/**
+ * Creates the store's account, and adds it to the team groups if registration is closed.
+ * @param beside a daemon on the same computer. Groups that it receives are skipped, so that the server does not store
+ * them twice.
+ */
 function addAccount(tx: Transaction, beside: string): StoreAccount {
   const { state } = tx;
   const account = new StoreAccount(new User(freeName(state), tx.now, NO_PASSWORD));
@@ -148,7 +156,9 @@ function addAccount(tx: Transaction, beside: string): StoreAccount {
   return account;
 }
 
-/** An ordinary id, because released daemons check those of their peers. */
+/**
+ * Returns an unused id for the store. It is an ordinary user id, because released daemons validate their peers' ids.
+ */
 function freeName({ users }: State): string {
   const taken = new Set([...users.keys()].map((id) => id.toLowerCase()));
   let name = 'server';
@@ -156,7 +166,7 @@ function freeName({ users }: State): string {
   return name;
 }
 
-/** Does nothing without a store, or if it has one. */
+/** Adds the store to a group, unless there is no store or it is already there. */
 function addStoreMember(tx: Transaction, group: Group): void {
   const { state } = tx;
   if (state.store === null || group.storeMember !== null) return;
@@ -172,7 +182,7 @@ function choiceToChange(state: State, group: Group): StoreChoice {
   return group.storeChoice!;
 }
 
-/** Emits `storing_changed` if the change has an effect. */
+/** Runs `change`, and emits `storing_changed` if it had an effect. */
 function telling(tx: Transaction, group: Group, change: () => void): void {
   const before = storedOf(tx.state, group);
   change();
@@ -186,7 +196,7 @@ function requireTeam({ id, tree }: Group): void {
   throw new MtError('INVALID_ARGUMENT', `The server stores only team groups, and ${id} is none`, advice);
 }
 
-/** @throws MtError NEEDS_ATTENTION */
+/** Throws NEEDS_ATTENTION if the store has the only copy of a file in these groups. */
 function requireOtherCopies(state: State, groups: Iterable<Group>): void {
   const { only_copies: copies, unnamed } = storeCopiesIn(state, groups, LISTED_MAX);
   if (copies === undefined) return;
