@@ -12,7 +12,7 @@ var OTHERS = {
 
 require('./hide-password.cjs')();
 if (Object.prototype.hasOwnProperty.call(OTHERS, process.argv[2])) {
-  // As if it had been started itself: a daemon starts itself again from these words.
+  // Rewrite argv as if the daemon had been started directly, since it restarts itself from these arguments.
   process.argv.splice(1, 2, OTHERS[process.argv[2]]);
   require(process.argv[1]);
 } else if (require('./starts-gateway.cjs')(process.argv)) {

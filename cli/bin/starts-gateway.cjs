@@ -1,4 +1,5 @@
-// Whether a command line runs the gateway, which is a bundle of its own. `mt` itself prints its help. In old syntax, for the launcher.
+// Reports whether a command line runs the gateway, which is a separate bundle. `mt` itself prints the gateway's help.
+// In old syntax, for the launcher.
 'use strict';
 
 module.exports = function startsGateway(argv) {

@@ -1,5 +1,5 @@
-// One connection to the daemon over its Unix socket, and the errors of that connection in the user's words.
-// Never retries: a command whose answer did not come is OUTCOME_UNKNOWN when it could have changed something.
+// One connection to the daemon over its Unix socket, with its errors translated for the user. It never retries: a
+// mutating call without a response fails with OUTCOME_UNKNOWN.
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
@@ -38,6 +38,7 @@ export class ControlClient {
   }
 
   /**
+   * Connects to the daemon and completes the handshake.
    * @throws MtError DAEMON_UNREACHABLE, DAEMON_VERSION, TIMEOUT, or INTERRUPTED when `signal` aborts.
    */
   static async open(
@@ -84,7 +85,8 @@ export class ControlClient {
   }
 
   /**
-   * @throws MtError as the daemon answered; OUTCOME_UNKNOWN, TIMEOUT or DAEMON_UNREACHABLE when it did not; INTERRUPTED.
+   * Calls one control method.
+   * @throws MtError the daemon's error; OUTCOME_UNKNOWN, TIMEOUT or DAEMON_UNREACHABLE without a response; INTERRUPTED.
    */
   async call<M extends ControlMethod>(
     method: M,
@@ -108,7 +110,7 @@ export class ControlClient {
   }
 
   /**
-   * Asks the daemon to end, and waits until its process has.
+   * Stops the daemon, and waits until its process has exited.
    * @throws MtError TIMEOUT, INTERRUPTED; PROTOCOL: release 0.1.0 lacks the method.
    */
   async stopDaemon({ signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
@@ -120,7 +122,7 @@ export class ControlClient {
     }
   }
 
-  /** @throws MtError INTERRUPTED */
+  /** Waits until the connection closes. @throws MtError INTERRUPTED */
   async untilClosed(signal: AbortSignal): Promise<void> {
     await withDeadline(this.#connection.closed, signal, 0);
   }
@@ -231,7 +233,7 @@ function versionError(message: string): MtError {
 
 class LocalDeadline extends Error {}
 
-/** `deadlineMs` 0: none. */
+/** Waits for `work` until the signal aborts or the deadline passes. A `deadlineMs` of 0 means no deadline. */
 async function withDeadline<T>(work: Promise<T>, signal: AbortSignal, deadlineMs: number): Promise<T> {
   const { promise: stopped, reject } = Promise.withResolvers<never>();
   const onAbort = () => reject(new MtError('INTERRUPTED', 'Interrupted'));

@@ -20,7 +20,10 @@ export class DaemonClient {
     this.timeoutMs = timeoutMs;
   }
 
-  /** @throws MtError as the daemon answers, or DAEMON_UNREACHABLE. */
+  /**
+   * Calls one control method, connecting first if needed.
+   * @throws MtError the daemon's error, or DAEMON_UNREACHABLE.
+   */
   async ask<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
@@ -31,7 +34,7 @@ export class DaemonClient {
     return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
   }
 
-  /** Resolves when the daemon's process has ended. */
+  /** Stops the daemon, and resolves when its process has exited. */
   async stopDaemon(signal: AbortSignal): Promise<void> {
     const client = await this.#client();
     await client.stopDaemon({ signal, timeoutMs: this.timeoutMs });
@@ -43,7 +46,7 @@ export class DaemonClient {
     this.#opening = null;
   }
 
-  /** Replaces a connection that has closed, so that the first request after a restart succeeds. */
+  /** Returns an open connection. A closed one is replaced, so that the first request after a restart succeeds. */
   async #client(): Promise<ControlClient> {
     const opening = this.#connect();
     const client = await opening;

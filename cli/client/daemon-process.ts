@@ -21,9 +21,10 @@ export interface StartedDaemon {
 }
 
 /**
+ * Starts mt-peerd in the background, and waits until it is ready.
  * @param words arguments of mt-peerd.
  * @param firstTrackers the tracker info file of a daemon that was never started before.
- * @throws MtError as mt-peerd failed.
+ * @throws MtError mt-peerd's error.
  */
 export async function startDaemon(words: readonly string[], firstTrackers?: string): Promise<StartedDaemon> {
   const child = spawn(process.execPath, [peerdProgram(), ...words, '--detach'], {
@@ -42,7 +43,10 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
   };
 }
 
-/** Ends a daemon of release 0.1.0, which only a signal stops. @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT */
+/**
+ * Stops a daemon of release 0.1.0, which needs a signal for that.
+ * @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT
+ */
 export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void> {
   // If the socket belongs to a container, the pid names another process here.
   if (!isRunning(pid, 'mt-peerd')) {
@@ -74,7 +78,7 @@ function signal(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-/** mt-peerd's own error: the last line that it wrote. */
+/** Parses mt-peerd's error from the last line of its stderr. */
 function failure(stderr: string): MtError {
   try {
     const { error } = JSON.parse(stderr.trimEnd().split('\n').at(-1)!) as { error: unknown };

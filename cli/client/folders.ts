@@ -9,7 +9,7 @@ import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
 import { unanswered } from './unanswered.ts';
 
-/** A status does not wait out an election. */
+/** The timeout of optional lookups, so that a status does not wait out an election. */
 const COUNT_MS_MAX = 5_000;
 
 export type Ask = <M extends ControlMethod>(
@@ -18,12 +18,12 @@ export type Ask = <M extends ControlMethod>(
   options?: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void },
 ) => Promise<Result<ControlApi, M>>;
 
-/** @returns null if the daemon is too old to report them. */
+/** Lists the daemon's folders. @returns null if the daemon is too old to report them. */
 export async function foldersIfKnown(ask: Ask): Promise<FolderRow[] | null> {
   return (await unlessTooOld(ask('list_folders', { or_none: true })))?.folders ?? null;
 }
 
-/** Where the folders are. It needs no tracker, and is empty if nobody is logged in. */
+/** Lists the folders' paths. It needs no tracker, and returns none if nobody is logged in. */
 export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
   const known = await unlessTooOld(ask('list_folder_roots', {}));
   const folders = known?.folders ?? (await foldersIfKnown(ask));
@@ -42,7 +42,10 @@ export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
   ];
 }
 
-/** To its user, a synced folder's files are not shares. Damaged ones stay, since the folder's status does not follow their repair. */
+/**
+ * Filters out the files of synced folders, which users do not think of as shares. Damaged files stay, since the
+ * folder's status does not follow their repair.
+ */
 export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonly FolderRoot[]): ShareRow[] {
   const synced = folders.filter(({ mode }) => mode === 'two-way');
   const isSynced = ({ group_id, path }: ShareRow): boolean =>
@@ -50,18 +53,26 @@ export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonl
   return shares.filter((share) => share.state === 'damaged' || !isSynced(share));
 }
 
-/** @returns null if no tracker answers in time, or one of the programs is too old to count. */
+/**
+ * Returns the copy counts of a folder's group; null if no tracker responds in time, or a program is too old to count.
+ */
 export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
   if (status === 'offline') return null;
   return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
 }
 
-/** @returns none if no tracker answers in time, or one of the programs is too old to tell. */
+/**
+ * Lists the gateway's uploads that the rules ignore; none if no tracker responds in time, or a program is too old to
+ * list them.
+ */
 export async function ignoredUploadsOf(ask: Ask, group_id: string): Promise<IgnoredUpload[]> {
   return (await ask('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered))?.uploads ?? [];
 }
 
-/** @param path a directory that is about to be synced; null for the group's folders. @returns null if there is nothing to say. */
+/**
+ * Returns a warning if an unapplied .gitignore above the folder would cover a synced file; otherwise null.
+ * @param path a directory that is about to be synced; null for the group's folders.
+ */
 export async function outerGitignoreWarning(ask: Ask, group_id: string, path: string | null): Promise<string | null> {
   const params = { group_id, path, timeout_ms: COUNT_MS_MAX };
   const found = (await ask('preview_outer_gitignore', params, { unbounded: true }).catch(unanswered))?.found;
@@ -69,7 +80,7 @@ export async function outerGitignoreWarning(ask: Ask, group_id: string, path: st
   return `${found.file} is above the folder's top and is not applied, so ${found.path} syncs. To ignore it, copy its line into a .gitignore in the folder.`;
 }
 
-/** @returns null if the daemon or the trackers are of a release that lacks the request. */
+/** Returns a call's result, or null if the daemon or the trackers are too old to have the method. */
 export function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
   return answer.catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION'));
 }

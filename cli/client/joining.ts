@@ -23,10 +23,10 @@ const OWN_TRACKER_MS_MAX = 1_000;
 export type Cluster = Pick<Invitation, 'trackers' | 'fingerprint'>;
 
 /**
- * Starts the daemon that ran last, else a new one.
- * @param cluster from the code; null for the one that this computer knows.
- * @param words options of mt-peerd, its socket among them.
- * @throws MtError as mt-peerd failed.
+ * Starts the daemon that ran last, or else a new one.
+ * @param cluster from the code; null for the cluster that this computer knows.
+ * @param words options of mt-peerd, including its socket.
+ * @throws MtError mt-peerd's error.
  */
 export async function startFor(cluster: Cluster | null, words: readonly string[]): Promise<void> {
   const trackers = cluster === null ? undefined : writeTrackerInfo(cluster, process.env);
@@ -34,17 +34,17 @@ export async function startFor(cluster: Cluster | null, words: readonly string[]
     await startDaemon(words, trackers);
   } catch (error) {
     if (trackers === undefined) throw isMtError(error, 'USAGE', 'INVALID_TRACKER_INFO') ? codeNeeded() : error;
-    // The file that it was started with is gone.
+    // The tracker info file of the daemon's last start is gone.
     if (!isMtError(error, 'INVALID_TRACKER_INFO')) throw error;
     await startDaemon([trackers, ...words]);
   }
 }
 
-/** The cluster of the tracker that runs on this computer, started without arguments; null: none does. */
+/** Returns the cluster of the tracker that runs on this computer without arguments; null if none is running. */
 export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null> {
   try {
     const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(knownTrackers(env))));
-    // The last one is on loopback (cluster/process/own-cluster.ts).
+    // The last address is on loopback (cluster/process/own-cluster.ts).
     const socket = connect({ ...addresses.at(-1)!, timeout: OWN_TRACKER_MS_MAX });
     socket.once('timeout', () => socket.destroy(new Error('no answer')));
     await once(socket, 'connect').finally(() => socket.destroy());
@@ -78,7 +78,10 @@ function codeNeeded(): MtError {
   );
 }
 
-/** Writes one file per cluster, named after its key. If a tracker of that cluster runs here, its own file is used. */
+/**
+ * Writes a cluster's tracker info file, named after its key, and returns the path. If a tracker of that cluster runs
+ * here, its own file is used.
+ */
 function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.ProcessEnv): string {
   if (isIn(knownTrackers(env), fingerprint)) return knownTrackers(env);
   const folder = stateDir(env);

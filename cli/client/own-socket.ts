@@ -13,9 +13,10 @@ const STICKY = 0o1000;
 const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
 
 /**
- * @returns the socket, connecting; what goes wrong from here on is its `error` event. On Windows whoever answers must still prove that it
- *   knows the pipe's key.
- * @throws NodeJS.ErrnoException: ENOENT, or EACCES when others can put a socket there. Root may speak to anyone's daemon.
+ * Connects to this user's daemon; root may connect to anyone's. On Windows the server must still prove that it knows
+ * the pipe's key.
+ * @returns the connecting socket, which reports later failures by its `error` event.
+ * @throws NodeJS.ErrnoException: ENOENT, or EACCES if other users could put a socket there.
  */
 export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket; pipe: Pipe | null } {
   if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path), onread), pipe: null };
@@ -24,8 +25,8 @@ export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket;
 }
 
 /**
- * A logout removes the runtime directory with the default socket. A daemon that outlives it still listens in its data
- * directory.
+ * Returns the socket in the data directory if the default socket is gone. A logout removes the runtime directory, but a
+ * daemon that outlives it still listens there.
  */
 export function afterLogout(path: string): string {
   if (existsSync(path) || path !== runtimeSocket(process.env)) return path;

@@ -2,7 +2,10 @@
 import { defaultSocket, requireSocketPath } from '../../codec/system/base/places.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 
-/** --socket, else where the daemon puts it (codec/system/base/places.ts). @throws MtError USAGE when the path is too long for a socket */
+/**
+ * Returns the value of --socket, or else the daemon's default socket.
+ * @throws MtError USAGE if the path is too long for a socket.
+ */
 export function socketPath(flag: string | undefined, env: NodeJS.ProcessEnv): string {
   return requireSocketPath(resolveTypedPath(flag || defaultSocket(env), env));
 }

@@ -1,6 +1,8 @@
 import { isMtError } from '../../codec/errors.ts';
 
-/** For a lookup after a change was made: advice that cannot be looked up does not make the command fail. */
+/**
+ * A `catch` handler for optional lookups, which must not fail the command: maps every MtError but INTERRUPTED to null.
+ */
 export function unanswered(error: unknown): null {
   if (isMtError(error) && error.code !== 'INTERRUPTED') return null;
   throw error;

@@ -71,7 +71,10 @@ Only the pieces that it needs are fetched, and every byte is verified first. The
     }
   }
 
-  /** main.ts ends the process when a write fails. Other members choose the content, so a terminal gets it as text only. */
+  /**
+   * Returns a sink for stdout. Other members choose the content, so it is escaped for a terminal. main.ts exits when a
+   * write fails.
+   */
   #stdout(): ByteSink {
     const decoder = process.stdout.isTTY ? new TextDecoder() : null;
     return (bytes) => {

@@ -14,8 +14,8 @@ export default class Completion extends BaseCommand {
   ];
   static override args = {
     shell: Args.string({ required: true, ignoreStdin: true, description: 'bash, zsh or fish' }),
-    // What the scripts ask at run time: `mt completion candidates -- <words of the line, the last one unfinished>`, and bash
-    // `mt completion bash-line -- <the line> <its end that is replaced>`.
+    // The scripts' queries at run time: `mt completion candidates -- <words of the line, the last one unfinished>`, and
+    // for bash `mt completion bash-line -- <the line> <its end that is replaced>`.
     words: Args.string({ multiple: true, ignoreStdin: true, hidden: true }),
   };
   static override errors = ['USAGE'] as const;

@@ -44,7 +44,10 @@ With --team, the group is set up for a shared folder: every member may edit ever
   }
 }
 
-/** @throws MtError INVALID_NAME. For a text like "Human Resources", it says how to get that name. */
+/**
+ * Validates a new group's id.
+ * @throws MtError INVALID_NAME, which for a text like "Human Resources" explains how to set it as the display name.
+ */
 function requireNewId(typed: string): string {
   const name = tidyDisplayName(typed);
   if (v.is(idSchema, typed) || !/[ \P{ASCII}]/u.test(name) || displayNameProblem(name) !== null)

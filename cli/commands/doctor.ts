@@ -111,7 +111,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     return [outside, ...(await checkTransfers(this.ask.bind(this), await port.catch(unanswered)))];
   }
 
-  /** The checks that need a tracker. */
+  /** Runs the checks that need a tracker. */
   async #askTracker({ user_id }: checks.DaemonStatus): Promise<checks.Finding[]> {
     return [
       ...(user_id === null
@@ -122,12 +122,12 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
   }
 }
 
-/** Release 0.1.0 called the check `updates` `waiting`, and scripts look for either name. */
+/** Returns the `updates` finding under its name of release 0.1.0, `waiting`, since scripts look for either. */
 function underFormerNames(findings: readonly checks.Finding[]): checks.Finding[] {
   return findings.filter(({ check }) => check === 'updates').map((finding) => ({ ...finding, check: 'waiting' }));
 }
 
-/** A check that cannot be made is a finding too. */
+/** Runs a check, and turns its failure into a finding. */
 async function attempt(check: string, run: () => checks.Finding | Promise<checks.Finding>): Promise<checks.Finding> {
   try {
     return await run();
@@ -136,7 +136,7 @@ async function attempt(check: string, run: () => checks.Finding | Promise<checks
   }
 }
 
-/** @throws errors that are not findings: Ctrl-C, and our own bugs. */
+/** Converts a check's error to a finding. @throws errors that are not findings: Ctrl-C, and our own bugs. */
 function failed(check: string, error: unknown): checks.Finding {
   if (isMtError(error) && error.code !== 'INTERRUPTED') return ofError(check, error);
   const { code, path } = error as NodeJS.ErrnoException;

@@ -118,7 +118,10 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     }
   }
 
-  /** @returns `none` if the group has no such directory. */
+  /**
+   * Fetches a subdirectory of a synced folder, and prints the result.
+   * @returns `none` if the group has no such directory.
+   */
   async #fetchSubdirectory(
     request: Params<ControlApi, 'download_subdirectory'>,
     bar: ProgressBar,

@@ -93,7 +93,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     }
   }
 
-  /** Not an error, since scripts may ask for a file before it is published. */
+  /** Explains an empty history. That is not an error, since scripts may query a file before it is published. */
   async #explainNothing(groupId: string, path: string): Promise<void> {
     if (path === '') return this.note('Nothing has happened yet.');
     const shown = escapeForTerminal(path);

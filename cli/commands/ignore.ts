@@ -150,7 +150,10 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     return [...new Set(rules)];
   }
 
-  /** In `keys\*.pem` the backslash is a valid escape. It is taken for a separator if only that reading matches. */
+  /**
+   * Converts a rule's backslashes to slashes if only that reading matches any path. In `keys\*.pem`, the backslash is
+   * also a valid escape.
+   */
   async #withMeantBackslashes(group_id: string, rule: string): Promise<string> {
     if (!rule.includes('\\')) return rule;
     const patterns = [rule, rule.replaceAll('\\', '/')];
@@ -170,7 +173,10 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
   }
 }
 
-/** A pattern stays as typed, unless it can only be a place on this disk or has Windows' separators. */
+/**
+ * Converts a typed pattern to a rule. It stays as typed, unless it can only be a path on this disk or has Windows'
+ * separators.
+ */
 function ruleOf(typed: string, roots: readonly string[]): string {
   const [, negation, text] = /^(!?)(.*?)\r?$/s.exec(withoutMark(typed))!;
   const pattern = withSeparators(text!);

@@ -144,7 +144,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
   }
 
-  /** With the code of `mt trackerd store_code`, which needs no name and no password. */
+  /** Logs in as the store, with a code of `mt trackerd store_code`, which needs no name or password. */
   async #joinAsStore(code: string): Promise<void> {
     const { user_id } = await this.ask('join_as_store', { code });
     const text = 'This computer is the store now. Say where it keeps the groups: mt top_folder <directory>';
@@ -161,7 +161,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     process.stderr.write(`${url}\n`);
   }
 
-  /** Somebody who logs in again, as after a restore, has groups already. */
+  /** Returns the suggested next command. Somebody who logs in again, as after a restore, already has groups. */
   async #nextStep(): Promise<string> {
     const groups = this.globals.json ? [] : ((await this.ask('list_groups', {}).catch(nullOn()))?.groups ?? []);
     const own = groups.find(({ standing }) => standing === 'owner' || standing === 'member');
@@ -183,7 +183,8 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const byCode = async () =>
       void (await this.ask('join', { code: await issueLoginCode(user.user_id, this.signal), user }));
     if (isCreated && (await isOfOwn())) this.#role = await makeFirstOperator(user.user_id, this.signal).catch(nullOn());
-    // An app that is set up in a session from the key's code counts for the role.
+    // Log in with a code issued with the cluster key, since an authenticator app set up in such a session is valid for
+    // the operator role.
     if (this.#role) return byCode();
     try {
       await this.ask('login', { ...user, otp });
@@ -200,7 +201,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
     this.note(`${invitationSentence(opened)}.`);
   }
 
-  /** On stdin the password may follow, as the last line. */
+  /** Reads the code from the argument or stdin, where the password may follow as the last line. */
   async #readCode(
     argument: string | undefined,
     withPassword: boolean,
@@ -210,7 +211,10 @@ It starts the daemon, creates your account and makes you a member of the invitat
     return withPassword ? readCodeAndPassword() : { code: (await readStdin(INVITATION_TEXT_LENGTH_MAX)).text };
   }
 
-  /** The logged-in user, or null. Starts the daemon if none runs, and switches an unused one to the code's cluster. */
+  /**
+   * Returns the logged-in user, or null. Starts the daemon if none runs, and switches an unused daemon to the code's
+   * cluster.
+   */
   async #userHere(cluster: Cluster | null, flags: { socket?: string | undefined; 'data-dir'?: string | undefined }) {
     const dataDir = flags['data-dir'] === undefined ? [] : ['--data-dir', flags['data-dir']];
     const status = await this.ask('status', {}).catch(async (error: unknown) => {
@@ -225,7 +229,11 @@ It starts the daemon, creates your account and makes you a member of the invitat
     return status.user_id;
   }
 
-  /** @param known the password, if it came with the code. @throws MtError USER_EXISTS */
+  /**
+   * Reads the user's name and password, prompting where needed.
+   * @param known the password, if it came with the code.
+   * @throws MtError USER_EXISTS
+   */
   async #readUser(
     name: string | undefined,
     known: Password | undefined,
@@ -256,7 +264,10 @@ function suggestedName(): string | undefined {
   return username !== 'root' && v.is(idSchema, username) ? username : undefined;
 }
 
-/** @throws MtError INVALID_INVITATION before the user is prompted. */
+/**
+ * Checks, before the user is prompted, that a login code is valid and for this account.
+ * @throws MtError INVALID_INVITATION
+ */
 function requireOwnLoginCode({ user_id, is_over }: Opened, name: string | undefined, isHere: boolean): void {
   if (name !== user_id) throw loginCodeOfAnother(user_id);
   if (is_over && !isHere) throw loginCodeOver();

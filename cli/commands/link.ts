@@ -174,7 +174,10 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     }
   }
 
-  /** @throws MtError INVALID_ARGUMENT for one that no visitor can type. */
+  /**
+   * Reads the link's password from stdin.
+   * @throws MtError INVALID_ARGUMENT if it has several lines, which no visitor can type.
+   */
   async #readPassword(): Promise<string> {
     const source = { fromStdin: true, noInput: this.globals['no-input'], signal: this.signal };
     const { text } = await readPassword('Password', source);
@@ -269,7 +272,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   }
 }
 
-/** @param typed an id, or an address of the link. @throws MtError NO_SUCH_LINK */
+/** Returns a link's id. @param typed the id, or one of the link's URLs. @throws MtError NO_SUCH_LINK */
 function linkIdOf(groupId: string, typed: string): string {
   const secret = secretInAddress(typed);
   if (secret) return Buffer.from(hashLinkSecret(secret)).toString('hex').slice(0, LINK_ID_LENGTH);

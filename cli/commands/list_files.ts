@@ -86,7 +86,7 @@ export function howToAddFiles(groupId: string): string {
   return `There are no files yet. Sync a folder with mt sync, or share one file with: mt upload_file <path> ${groupId}`;
 }
 
-/** The cells in the order of COLUMNS. It avoids an object for each of 100,000 files. */
+/** Returns a page's cells by column, in the order of COLUMNS, which avoids an object for each of 100,000 files. */
 function cellsOf({ file_name, kind, size, content_size, seeders, version, outdated, sha1 }: FilesPage): string[][] {
   const hashes = Buffer.from(sha1).toString('hex');
   return [
@@ -103,7 +103,9 @@ function removalCells({ file_name }: FilesPage, removals: Removals): string[][] 
   return [found.map((one) => one?.user_id ?? '-'), found.map((one) => (one ? formatTime(one.at) : '-'))];
 }
 
-/** An unknown kind is shown by name, so that it is not mistaken for a file. */
+/**
+ * Returns the suffix that shows an entry's kind. An unknown kind is spelled out, so that it is not mistaken for a file.
+ */
 function markOf(kind: string | undefined): string {
   if (kind === undefined) return '';
   return kind === 'directory' ? '/' : ` (${kind})`;

@@ -45,9 +45,9 @@ Without a group it is short for mt list_groups. A group without a path shows its
       if (flags.removed) throw new MtError('USAGE', '--removed takes no path', 'For example: mt ls lab --removed');
       return await this.#listDirectory(requireId('group', args.group_id!), args.path);
     }
-    // Programs read the released listing.
+    // Only a terminal gets the directory view: scripts rely on the released listing of all files.
     if (args.group_id !== undefined && process.stdout.isTTY && !flags.json && !flags.removed) {
-      // A daemon or trackers of a release before 0.4.0 have only that one.
+      // A daemon or trackers before 0.4.0 support only that listing.
       if ((await unlessTooOld(this.#listDirectory(requireId('group', args.group_id), '/'))) !== null) return;
     }
     const command = args.group_id === undefined ? ListGroups : ListFiles;

@@ -80,7 +80,7 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
     );
   }
 
-  /** @returns null, after a warning, if the system's client is not installed. */
+  /** Mounts the tree. @returns null, after a warning, if the system's WebDAV client is not installed. */
   async #mount(parts: {
     server: LoopbackServer;
     tree: FileTree;
@@ -105,7 +105,7 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
     return new Promise((resolve) => this.signal.addEventListener('abort', () => resolve(null), { once: true }));
   }
 
-  /** A program that reads the drive only learns "Input/output error". */
+  /** Prints a read's error as a warning, since a program that reads the drive only gets "Input/output error". */
   #warnOf({ message, suggestion }: MtError): void {
     const last = this.#lastWarning;
     if (message === last.message && performance.now() - last.atMs < WARNING_PAUSE_MS) return;

@@ -85,7 +85,10 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     await this.#report({ group_id, file_name, version }, path, `${text} in ${group_id} now.`);
   }
 
-  /** @returns false if there was nothing to restore. */
+  /**
+   * Restores everything that was deleted below a path, and prints the result.
+   * @returns false if there was nothing to restore.
+   */
   async #restoreAll(group_id: string, { path, isDirectory }: Target): Promise<boolean> {
     const request = { group_id, path, timeout_ms: this.timeoutMs };
     const answer = await this.ask('restore_directory', request, { unbounded: true });

@@ -12,7 +12,7 @@ import { readMoment } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, historyStartText, plural } from '../render/units.ts';
 
-/** Paths of each kind in the text. --json has all that are left alone. */
+/** The most paths of each kind in the text output. --json lists all that are left alone. */
 const LISTED_MAX = 20;
 
 interface Scope {
@@ -119,7 +119,7 @@ function effectOf({ restored, removed, directories }: Rewound): string {
   return `restore ${plural(restored, 'file')} and remove ${removed}${ofDirectories}`;
 }
 
-/** `docs in lab to 2026-03-04 14:30:00 (r8123)` */
+/** Describes a rewind's target: `docs in lab to 2026-03-04 14:30:00 (r8123)`. */
 function targetOf({ group_id, path, to }: Scope, { revision }: Rewound): string {
   const what = path === null ? group_id : `${escapeForTerminal(path)} in ${group_id}`;
   const name = 'at' in to ? formatTime(to.at) : 'snapshot' in to ? `the snapshot ${to.snapshot}` : null;
@@ -153,7 +153,10 @@ function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
   ].join('\n');
 }
 
-/** The trackers do not know the user's time zone, so their refusal of a moment does not show how it was understood. */
+/**
+ * Adds the local time to an error about a refused moment, to show how it was understood. The trackers do not know the
+ * user's time zone.
+ */
 function withTime(error: unknown, groupId: string, atMs: number): unknown {
   if (!isMtError(error) || !hasCause(error.reason, 'future_moment', 'before_history')) return error;
   const what = hasCause(error.reason, 'future_moment')

@@ -27,7 +27,9 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
     this.exitNumber = await runShell({ lists, inherited, greet: !flags.quiet });
   }
 
-  /** The prompt opens even without a daemon. */
+  /**
+   * Prints reminders about last copies and join requests. It ignores errors, so the prompt opens even without a daemon.
+   */
   async #greet(): Promise<void> {
     const status = await this.ask('status', {}).catch(() => null);
     if (status === null) return;

@@ -40,7 +40,7 @@ complete: everything is here. fetching: files are being transferred. full: there
   }
 }
 
-/** `12.3 of 500.0 GB`: a common unit is shown once. */
+/** Formats the used quota, with a common unit shown once: `12.3 of 500.0 GB`. */
 function roomOf({ used, room }: Kept): string {
   if (room === null) return formatSize(used);
   const taken = formatSize(used);

@@ -11,7 +11,7 @@ import { formatDuration, formatRate, onlyHere, routerSays, waitingRequests, wait
 
 type Answer = Result<ControlApi, 'status'>;
 
-/** After this, the daemon answers with the address that it knew last. */
+/** The timeout after which the daemon returns the gateway's last known URL. */
 const GATEWAY_MS_MAX = 1_000;
 
 export default class Status extends BaseCommand {
@@ -23,7 +23,7 @@ export default class Status extends BaseCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(Status);
-    // All at once, since each may wait for a tracker that does not answer.
+    // In parallel, since each may wait for an unresponsive tracker.
     const [status, folders, gateway] = await Promise.all([
       this.ask('status', {}),
       foldersIfKnown(this.ask.bind(this)),

@@ -187,7 +187,10 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     return this.ask('compare_directory', request, { unbounded: true, onEvent });
   }
 
-  /** Lists the files that wait, and asks. @returns what limits the confirmation to that list. */
+  /**
+   * Lists the waiting files, and prompts for confirmation.
+   * @returns the parameters that limit the confirmation to that list.
+   */
   async #askToPublish(group_id: string): Promise<{ only_held?: true; only_waiting?: Waiting[] }> {
     const preview = await unlessTooOld(this.ask('preview_confirm', { group_id }, { unbounded: true }));
     if (!preview) return {};
@@ -196,8 +199,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   }
 
   /**
-   * Says whether the group fits and what will be published, and asks.
-   * @returns the offered selection if the user took it, and the sizes if they have not been shown. null: it is no first sync.
+   * Shows whether the group fits and what will be published, and prompts for confirmation.
+   * @returns the offered selection if the user took it, and the sizes if they have not been shown; null unless this is
+   * a first sync.
    */
   async #prepareFirstSync(
     request: { group_id: string; path: string; selection: Selection | null },
@@ -227,7 +231,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     return { selection, sizes: mayAsk ? null : sizes };
   }
 
-  /** @returns what the first sync publishes after the user's answer. */
+  /** Offers to apply the directory's .gitignore files. @returns the first sync's preview after the user's choice. */
   async #offerGitignore(group_id: string, path: string, first: FirstSync): Promise<FirstSync | null> {
     if (!first.unused_gitignore?.may_turn_on) return first;
     this.note(escapeForTerminal(gitignoreOffer(group_id, path)));
@@ -313,7 +317,10 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     return { only: await pathsOf(only), skip: await pathsOf(skip) };
   }
 
-  /** A path may be selected before it exists, but more often it is mistyped. */
+  /**
+   * Warns of selected paths that the group lacks. A path may be selected before it exists, but more often it is
+   * mistyped.
+   */
   async #warnOfUnknown(group_id: string, { only, skip }: Selection): Promise<void> {
     for (const paths of [only, skip].filter((list) => list.length > 0)) {
       const tree = await this.ask('list_tree', { group_id, paths, descendants: false }).catch(unanswered);

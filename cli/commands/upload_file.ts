@@ -95,7 +95,7 @@ In the end it says how many others have all of it, so you know when you can clos
     else if (!this.globals.quiet) await this.#sayWhoHasIt(shared);
   }
 
-  /** Reports who else has the file, after a short wait for keepers. Prints nothing if the daemon does not answer. */
+  /** Prints who else has the file, after a short wait for keepers. Prints nothing if the daemon does not respond. */
   async #sayWhoHasIt(shared: Shared): Promise<void> {
     const found = await this.#wait(shared, null, Math.min(this.timeoutMs, KEEPERS_MS_MAX)).catch((error: unknown) => {
       if (isMtError(error, 'INTERRUPTED')) throw error;

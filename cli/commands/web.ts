@@ -65,12 +65,12 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     }
   }
 
-  /** What the menu entry and a double-click run. */
+  /** Starts the daemon and the page in the background, for the menu entry or a double-click. */
   async #launch(inBrowser: boolean): Promise<void> {
     const { launchUrlOf, readKept, startWithDaemon } = await import('../desktop/address/always.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
-    // It may be running already, or not be set up yet. The page shows which, and how to go on.
+    // The daemon may be running already, or not be set up yet. The page shows which, and how to go on.
     await startDaemon(['--socket', socket]).catch(() => {});
     const url = await startWithDaemon(socket);
     // A launcher sends the output to the system's log, and the address contains the page's key.
@@ -124,7 +124,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   }
 }
 
-/** The state directory, or the root if that cannot be made. */
+/** Changes to the state directory, or to the root if that cannot be created. @returns a function that changes back. */
 function enterOwnDirectory(): () => void {
   try {
     makePrivateDirectory(stateDir(process.env));

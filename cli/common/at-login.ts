@@ -24,7 +24,11 @@ interface DaemonPlaces {
   readonly data_dir: string;
 }
 
-/** @returns a sentence that says what was done, and a warning if it will have no effect. @throws MtError PERMISSION, DISK_FULL */
+/**
+ * Installs the daemon's autostart entry.
+ * @returns the confirmation, and a warning if the entry will have no effect.
+ * @throws MtError PERMISSION, DISK_FULL
+ */
 export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string; warning: string | null } {
   const { env } = process;
   if (isUsual(socket) && hasAutostart(PACKAGED_UNIT, env)) {
@@ -48,7 +52,7 @@ export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string
   return { text: `It starts when you log in: ${place}`, warning };
 }
 
-/** @returns a sentence that says what was done. @throws MtError PERMISSION */
+/** Removes the daemon's autostart entry. @returns the confirmation. @throws MtError PERMISSION */
 export function stopAtLogin(socket: string): string {
   const wasThere = removeAutostart(loginEntryName(socket), process.env);
   if (startsAtLogin(socket))
@@ -63,18 +67,21 @@ export function startsAtLogin(socket: string): boolean {
 }
 
 interface Offer {
-  /** Each command asks once. */
+  /** The command that makes the offer. Each makes it once. */
   readonly after: 'join' | 'sync';
   readonly flags: { readonly json: boolean; readonly quiet: boolean; readonly 'no-input': boolean };
   readonly status: () => Promise<DaemonPlaces>;
   readonly signal: AbortSignal;
 }
 
-/** Asks a person at a terminal. The command has done its work already, so nothing here makes it fail. */
+/**
+ * Offers a user at a terminal to start the daemon at login. The command has already done its work, so nothing here
+ * makes it fail.
+ */
 export async function offerAtLogin({ after, flags, status, signal }: Offer): Promise<void> {
   const isPerson = process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
   if (!isPerson || flags.json || flags.quiet || flags['no-input']) return;
-  // A server starts its daemon, and has asked for itself.
+  // A server starts its own daemon, and has its own prompt.
   if (hasDocument('options')) return;
   try {
     const daemon = await status();

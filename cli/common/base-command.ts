@@ -1,5 +1,5 @@
-// The common part of all commands: the flags, one connection to the daemon, and the two forms of output. The answer goes to stdout and
-// everything else to stderr.
+// The common part of all commands: the flags, one connection to the daemon, and the two forms of output. The result
+// goes to stdout and everything else to stderr.
 import { dirname, sep } from 'node:path';
 import type { Config, Interfaces } from '@oclif/core';
 import { Command } from '@oclif/core/command';
@@ -88,7 +88,7 @@ export abstract class BaseCommand extends Command {
   static override hidden = false;
   static subject: Subject;
   static errors: readonly ErrorCode[] = [];
-  /** Of a `ParentCommand`: the files in its directory, in the order of the help. */
+  /** A `ParentCommand`'s subcommands: the files in its directory, in the order of the help. */
   static actions: readonly string[] = [];
   /** The action of a line that names none. */
   static defaultAction: string | undefined;
@@ -122,7 +122,10 @@ export abstract class BaseCommand extends Command {
     return (await this.#parse(command, command.args)) as never;
   }
 
-  /** @param definitions null: only the flags are wanted. */
+  /**
+   * Parses the command line, and stores the common flags.
+   * @param definitions the arguments; null to parse only the flags.
+   */
   async #parse(
     command: MtCommandClass,
     definitions: Interfaces.ArgInput | null,
@@ -158,7 +161,7 @@ export abstract class BaseCommand extends Command {
     const line = { name: this.id!, first, takesPath: GROUP_PATH_ARGUMENTS.has(Object.keys(others)[0] ?? '') };
     const mayBeGroup = words.length > needed && v.is(idSchema, first);
     if (mayBeGroup && !line.takesPath) return;
-    // The flags say which daemon to ask.
+    // Parse the flags first, since they select the daemon.
     await this.#parse(command, null);
     const { groupForPathLine, groupForShortLine } = await import('../input/implied-group.ts');
     if (mayBeGroup) {
@@ -174,13 +177,13 @@ export abstract class BaseCommand extends Command {
     if (groupId !== null) this.argv = [groupId, ...this.argv];
   }
 
-  /** The folders of this computer. It asks no tracker. */
+  /** Returns this computer's folders, without querying a tracker. */
   protected folders(): Promise<FolderRoot[]> {
     this.#folders ??= folderRoots(this.ask.bind(this));
     return this.#folders;
   }
 
-  /** Where this computer has the group's folders. */
+  /** Returns the paths of the group's folders on this computer. */
   protected async rootsOf(groupId: string): Promise<string[]> {
     return (await this.folders()).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
   }
@@ -220,7 +223,7 @@ export abstract class BaseCommand extends Command {
     );
   }
 
-  /** Resolves when the daemon's process has exited. The next request connects again. */
+  /** Stops the daemon, and resolves when its process has exited. The next request connects again. */
   protected async stopDaemon(): Promise<void> {
     const client = await this.client();
     await client.stopDaemon({ signal: this.signal, timeoutMs: this.timeoutMs });
@@ -253,7 +256,7 @@ export abstract class BaseCommand extends Command {
     }
   }
 
-  /** Prints the answer: `json` with --json, otherwise the result of `text`. */
+  /** Prints the command's result: `json` with --json, otherwise `text()`. */
   protected answer(json: object, text: () => string): void {
     if (this.globals.json) process.stdout.write(`${JSON.stringify(json)}\n`);
     else {
@@ -262,17 +265,17 @@ export abstract class BaseCommand extends Command {
     }
   }
 
-  /** Like `answer`, for text that users copy. It is never truncated to the terminal's width. */
+  /** Prints a result that users copy, so it is never truncated to the terminal's width. */
   protected answerWhole(json: object, text: string): void {
     process.stdout.write(`${this.globals.json ? JSON.stringify(json) : text}\n`);
   }
 
-  /** Prints the confirmation of a command that has no other answer. Silent with --quiet. */
+  /** Prints the confirmation of a command that has no other result. Silent with --quiet. */
   protected done(json: object, sentence: string): void {
     this.answer(json, () => (this.globals.quiet ? '' : sentence));
   }
 
-  /** A remark that is not part of the answer, on stderr. */
+  /** Prints a remark on stderr, except with --json or --quiet. */
   protected note(sentence: string): void {
     if (!this.globals.json && !this.globals.quiet) print(process.stderr, sentence);
   }
@@ -282,19 +285,26 @@ export abstract class BaseCommand extends Command {
     if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }
 
-  /** For a question that a command has had since its first release, so that scripts know of it. Others use `canAsk`. */
+  /**
+   * Whether a prompt is possible, even with --json. Use it only for a prompt that a command has had since its first
+   * release, which scripts therefore expect. Other prompts use `canAsk`.
+   */
   protected get isAtTerminal(): boolean {
     return !this.globals['no-input'] && process.stdin.isTTY === true && process.stderr.isTTY === true;
   }
 
-  /** False with --json: a script for an earlier release may run at a terminal, and does not expect the question. */
+  /**
+   * Whether a prompt is allowed. False with --json: a script for an earlier release may run at a terminal, and does not
+   * expect the prompt.
+   */
   protected get canAsk(): boolean {
     return this.isAtTerminal && !this.globals.json;
   }
 
   /**
-   * Shows the consequences and asks. If it may not ask, it warns and goes ahead, as scripts expect of a released command.
-   * @throws MtError INTERRUPTED unless the answer is yes.
+   * Shows the consequences, and prompts for confirmation. If it may not prompt, it warns and proceeds, as scripts
+   * expect of a released command.
+   * @throws MtError INTERRUPTED unless the user agrees.
    */
   protected async confirm(
     consequences: readonly string[],

@@ -42,15 +42,18 @@ function accessOf(computer: ComputerRow): string {
 
 interface Choice {
   readonly listed: readonly ComputerRow[];
-  /** These count by their id alone. */
+  /** The user's own computers, which match only by id. */
   readonly own?: readonly ComputerRow[];
-  // For the suggestions.
+  // The commands that suggestions name.
   readonly listCommand: string;
   readonly forgetCommand: string;
   readonly hint?: string;
 }
 
-/** Ids go before names, since a computer chooses its own name. @throws MtError NO_SUCH_COMPUTER, INVALID_ARGUMENT */
+/**
+ * Finds a computer by id, or else by name. Ids take precedence, since a computer chooses its own name.
+ * @throws MtError NO_SUCH_COMPUTER, INVALID_ARGUMENT
+ */
 export function chooseComputer(
   typed: string,
   { listed, own = [], listCommand, forgetCommand, hint = '' }: Choice,

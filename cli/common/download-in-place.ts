@@ -6,7 +6,7 @@ import { fileNameOfPath } from '../../codec/group-path.ts';
 import { type Ask, unlessTooOld } from '../client/folders.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
-/** As for a single download. */
+/** How long to wait for a source: the same as for a single download. */
 const NO_SOURCE_MS_MAX = 30_000;
 
 export interface InPlaceRequest {
@@ -18,7 +18,10 @@ export interface InPlaceRequest {
   readonly detach: boolean;
 }
 
-/** @returns the answer in both forms; null if the group has no such entry, or the trackers are too old to tell. */
+/**
+ * Pins an entry, so that the folder fetches it.
+ * @returns the result as JSON and text; null if the group has no such entry, or the trackers are too old to look it up.
+ */
 export async function downloadInPlace(
   ask: Ask,
   request: InPlaceRequest,

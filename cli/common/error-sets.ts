@@ -1,9 +1,9 @@
 // The errors that many commands have in common. The help lists them with their exit numbers.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 
-/** Any command that talks to the daemon. */
+/** The errors of any command that calls the daemon. */
 export const DAEMON_ERRORS: readonly ErrorCode[] = ['USAGE', 'DAEMON_UNREACHABLE', 'DAEMON_VERSION', 'INTERRUPTED'];
-/** Commands that read from the trackers as the logged-in user. */
+/** The errors of commands that read from the trackers as the logged-in user. */
 export const READ_ERRORS: readonly ErrorCode[] = [
   ...DAEMON_ERRORS,
   'NOT_LOGGED_IN',
@@ -11,7 +11,7 @@ export const READ_ERRORS: readonly ErrorCode[] = [
   'NO_QUORUM',
   'TIMEOUT',
 ];
-/** Commands that change the trackers' state as the logged-in user. */
+/** The errors of commands that change the trackers' state as the logged-in user. */
 export const CHANGE_ERRORS: readonly ErrorCode[] = [
   ...DAEMON_ERRORS,
   'NOT_LOGGED_IN',
@@ -20,7 +20,7 @@ export const CHANGE_ERRORS: readonly ErrorCode[] = [
   'OUTCOME_UNKNOWN',
 ];
 
-/** `mt lock` and `mt unlock`. */
+/** The errors of `mt lock` and `mt unlock`. */
 export const LOCK_ERRORS: readonly ErrorCode[] = [
   ...CHANGE_ERRORS,
   'TIMEOUT',
@@ -33,7 +33,7 @@ export const LOCK_ERRORS: readonly ErrorCode[] = [
   'LOCKED',
   'NEEDS_ATTENTION',
 ];
-/** Commands that attach a local directory to a group. */
+/** The errors of commands that attach a local directory to a group. */
 export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
   ...CHANGE_ERRORS,
   'INVALID_NAME',
@@ -44,7 +44,7 @@ export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
   'PERMISSION',
 ];
 
-/** `[exit, codes]` rows in the order of the numbers, each code once. */
+/** Groups distinct error codes by exit number, in ascending order. */
 export function byExit(codes: readonly ErrorCode[]): [number, ErrorCode[]][] {
   return [...Map.groupBy(new Set(codes), (code) => EXIT_OF[code] as number)].sort(([a], [b]) => a - b);
 }

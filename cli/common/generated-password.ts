@@ -1,4 +1,5 @@
-// After a login at a prompt: replaces a password that an operator has drawn, and therefore knows. Scripts are not asked.
+// After an interactive login, replaces a password that an operator has generated, and therefore knows. Scripts are not
+// prompted.
 import { isMtError } from '../../codec/errors.ts';
 import { unchangedPassword } from '../../codec/text/new-password.ts';
 import type { Ask } from '../client/folders.ts';
@@ -12,8 +13,8 @@ interface Login {
 }
 
 /**
- * As `tryPassword`, for a request that logs in.
- * @throws MtError INTERRUPTED; the login may stand then, and the next one asks again.
+ * Runs a login request like `tryPassword`, and then has the user replace a generated password.
+ * @throws MtError INTERRUPTED; the login may then have succeeded, and the next one prompts again.
  */
 export function tryLogin<T>(ask: Ask, login: Login, request: (password: string) => Promise<T>): Promise<T> {
   return tryPassword(login.password, async (accepted) => {

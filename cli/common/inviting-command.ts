@@ -1,4 +1,4 @@
-// What `mt invite` and `mt operator invite` share.
+// The base class of `mt invite` and `mt operator invite`.
 
 import type { Interfaces } from '@oclif/core';
 import * as Args from '@oclif/core/args';

@@ -13,7 +13,7 @@ interface LockRequest {
 }
 
 export abstract class LockCommand extends BaseCommand {
-  /** @param args `path` is in the group, or on this disk. */
+  /** Builds the request from the arguments. `args.path` is in the group, or on this disk. */
   protected async lockRequest(args: { group_id: string; path: string }): Promise<LockRequest> {
     const group_id = requireId('group', args.group_id);
     const { path } = await this.readPath(group_id, args.path, { outsideCode: 'INVALID_ARGUMENT' });

@@ -1,12 +1,13 @@
-// What a command that brings new groups says about their folders.
+// The hint about folders that follows creating or joining groups.
 import { nullOn } from '../../codec/errors.ts';
 import type { Ask } from '../client/folders.ts';
 import { whyWaiting } from '../render/arrivals.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 /**
- * Says where the groups have arrived, or how they get a folder.
- * @param ask null for a program's output, which needs none of it. @param there the flags that a further command needs.
+ * Returns lines that state where the groups' folders are, or how to create them. The daemon is not queried if the first
+ * argument is null, as for --json.
+ * @param there the flags that a further command needs.
  */
 export async function nextFolderLines(ask: Ask | null, groupIds: readonly string[], there = ''): Promise<string[]> {
   const top = await ask?.('show_top_folder', { is_current: true }).catch(nullOn());

@@ -7,11 +7,11 @@ import { askSupervisor } from '../server/socket.ts';
 import { RESTART } from '../server/status.ts';
 import { BaseCommand, type MtCommandClass, type ParsedLine } from './base-command.ts';
 
-/** What the actions of `mt offsite` share. */
+/** The base class of the actions of `mt offsite`. */
 export abstract class OffsiteCommand extends BaseCommand {
   protected override async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
     const line = await super.parseLine(command);
-    // The copy is of the server's own daemon.
+    // Off-site copies use the server's own daemon.
     this.globals.socket ??= readDocument('options')?.socket as string | undefined;
     return line;
   }
@@ -20,7 +20,10 @@ export abstract class OffsiteCommand extends BaseCommand {
     return { signal: this.signal, note: (sentence) => this.note(sentence) };
   }
 
-  /** @throws MtError unless a supervisor runs that makes copies. That of 0.5.0, which reports no version, makes none. */
+  /**
+   * Checks that a supervisor which makes copies is running. That of 0.5.0, which reports no version, makes none.
+   * @throws MtError
+   */
   protected async requireServer(): Promise<void> {
     ownSeries();
     const status = await askSupervisor();

@@ -1,4 +1,4 @@
-// The part of an answer that names the versions which only a retired or leaving computer has.
+// Formats the versions that only a retired or leaving computer has.
 import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { describeOnlyCopy, onlyCopiesSentence } from '../render/computers.ts';
@@ -12,7 +12,7 @@ export function onlyCopiesLines(copies: readonly OnlyCopy[], computer?: Computer
   return [onlyCopiesSentence(copies.length, computer), ...copyLines(copies, 'which mt sync <group_id> names')];
 }
 
-/** @param where says how to see those that a terminal does not show. */
+/** Formats one line per file, up to SHOWN_MAX at a terminal. @param where how to see the omitted files. */
 export function copyLines(copies: readonly OnlyCopy[], where: string): string[] {
   const shown = showsWhole() ? copies : copies.slice(0, SHOWN_MAX);
   const more = shown.length < copies.length ? [`  … and ${copies.length - shown.length} more, ${where}`] : [];

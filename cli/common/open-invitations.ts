@@ -6,7 +6,10 @@ import { formatTime } from '../render/units.ts';
 
 type Listing = Result<ControlApi, 'list_invitations'>;
 
-/** @param listing null if it could not be read. @returns a warning, or null if no code works. */
+/**
+ * Returns a warning about the invitations that still work, or null if there are none.
+ * @param listing null if it could not be read.
+ */
 export function openInvitationsWarning(groupId: string, userId: string, listing: Listing | null): string | null {
   if (listing === null)
     return `The codes that still work could not be listed. See them with: mt invitations ${groupId}`;

@@ -20,7 +20,7 @@ export const ACTION_ERRORS = [...CHANGE_ERRORS, 'FORBIDDEN', 'PROTOCOL_VERSION',
 export const OTP_ERRORS = ['SECOND_FACTOR_NEEDED', 'TOO_MANY_ATTEMPTS'] as const;
 
 export abstract class OperatorCommand extends OtpCommand {
-  /** Every row of a listing. */
+  /** Returns the rows of all pages of a listing. */
   protected async all<P extends { next: string | null }, T>(
     askPage: (after: string | null) => Promise<P>,
     rowsOf: (page: P) => readonly T[],
@@ -31,8 +31,8 @@ export abstract class OperatorCommand extends OtpCommand {
   }
 
   /**
-   * Runs a change. At a terminal, it asks for a code when one is needed, and whether to go ahead when that is.
-   * @param request gets the fields to send.
+   * Runs a change. At a terminal, it prompts for a second-factor code or a confirmation when the trackers require one.
+   * @param request receives the fields to send.
    */
   protected async change<T>(
     { otp, yes }: { readonly otp?: string | undefined; readonly yes?: boolean },
@@ -52,7 +52,7 @@ export abstract class OperatorCommand extends OtpCommand {
   }
 }
 
-/** How somebody logs in after an operator has helped. */
+/** Returns the login instructions for a user whose account an operator has reset or resumed. */
 export function loginLines(
   userId: string,
   { login_code, url }: { login_code?: string | undefined; url?: string | null | undefined },

@@ -1,4 +1,4 @@
-// The base of the commands that may need a second proof beside the password. At a terminal they ask for it.
+// The base class of the commands that may need a second factor. At a terminal they prompt for it.
 
 import { decodeInvitation } from '../../codec/auth/invitation.ts';
 import { hasCause } from '../../codec/causes/causes.ts';
@@ -9,7 +9,7 @@ import { askLine } from '../input/passwords.ts';
 import { print } from '../render/screen.ts';
 import { BaseCommand } from './base-command.ts';
 
-/** Well below the ten wrong codes that block the app. */
+/** The most prompts for a code: well below the ten wrong codes that block the app. */
 export const QUESTIONS_MAX = 3;
 
 export interface Credentials {
@@ -47,8 +47,8 @@ export abstract class OtpCommand extends BaseCommand {
   }
 
   /**
-   * As `withCode`, for a login. The user may also answer with a login code.
-   * @param request gets null once that has logged the user in.
+   * Like `withCode`, for a login, where the user may also enter a login code.
+   * @param request receives null if a login code has already logged the user in.
    */
   protected withProof<T>(
     user: Credentials,

@@ -6,14 +6,17 @@ import { nearestAction } from '../input/did-you-mean.ts';
 import { BaseCommand, type MtCommandClass } from './base-command.ts';
 
 export abstract class ParentCommand extends BaseCommand {
-  /** `argv` has the word that stands in the action's place, if there is one. */
+  /** Throws the usage error. `argv[0]`, if present, is the unknown action. */
   override async run(): Promise<never> {
     const { actions } = this.constructor as unknown as MtCommandClass;
     throw unknownAction(this.id!, actions, this.argv[0]);
   }
 }
 
-/** @param name as it is typed after `mt`, such as `server` or `help server`. */
+/**
+ * Returns the error for a missing or unknown action.
+ * @param name as typed after `mt`, such as `server` or `help server`.
+ */
 export function unknownAction(name: string, actions: readonly string[], word: string | undefined): MtError {
   const near = word === undefined ? undefined : nearestAction(word, actions);
   return new MtError(

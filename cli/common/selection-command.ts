@@ -29,7 +29,7 @@ export abstract class SelectionCommand extends BaseCommand {
   ];
   static override subject = 'FOLDERS' as const;
 
-  /** @returns the paths in the group, and a short name for all of them. */
+  /** Resolves typed paths. @returns the paths in the group, and a short label for all of them. */
   protected async readPaths(groupId: string, typed: readonly string[]): Promise<{ paths: string[]; shown: string }> {
     if (typed.length > SELECTED_PATHS_MAX)
       throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');

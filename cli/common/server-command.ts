@@ -6,13 +6,13 @@ import { BaseCommand } from './base-command.ts';
 /** Released actions that have no `--at-login` accept its negation, and ignore it. */
 export const NO_AT_LOGIN = { 'no-at-login': Flags.boolean({ hidden: true }) };
 
-/** What the actions of `mt server` ask the daemon. */
+/** The base class of the actions of `mt server` that query the daemon. */
 export abstract class ServerCommand extends BaseCommand {
   protected async folderPaths(): Promise<string[]> {
     return (await this.daemon())?.folders.map(({ path }) => path) ?? [];
   }
 
-  /** @returns null if none answers. */
+  /** Returns the daemon's status and folders; null if no daemon responds. */
   protected async daemon(): Promise<DaemonFacts | null> {
     const status = await this.ask('status', {}).catch(unanswered);
     return status && { ...status, folders: (await this.folders().catch(unanswered)) ?? [] };

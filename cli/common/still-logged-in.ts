@@ -3,7 +3,10 @@ import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, plural } from '../render/units.ts';
 
-/** @param listing null if the daemon or the trackers could not list them. */
+/**
+ * Returns the user's other logged-in computers.
+ * @param listing null if the daemon or the trackers could not list them.
+ */
 export function othersIn(listing: { readonly computers: readonly ComputerRow[] } | null): ComputerRow[] | null {
   return listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
 }

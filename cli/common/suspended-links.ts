@@ -1,18 +1,18 @@
-// The part of an answer that names suspended links, each with the command that resumes it.
+// Formats suspended links, each with the command that resumes it.
 import type { SuspendedLink } from '../../codec/control/computer-api.ts';
 import { nullOn } from '../../codec/errors.ts';
 import { isBelow } from '../../codec/group-path.ts';
 import type { Ask } from '../client/folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-/** After a retirement. */
+/** Formats the links that a retirement has suspended. */
 export function retiredLinkLines(links: readonly SuspendedLink[] = []): string[] {
   return linesOf('These links may have been made on it, and are suspended. Resume those that you know:', links);
 }
 
 /**
- * After a restore or a rewind: the suspended links at, below or above a path whose entries were deleted or replaced. That change stands, so a
- * failure here is no error.
+ * Lists the links at, below or above a path that are suspended because their entries were deleted or replaced. It runs
+ * after a successful restore or rewind, so it ignores failures.
  */
 export async function suspendedAround(ask: Ask, group_id: string, around: string) {
   const listed = await ask('list_links', { group_id }).catch(nullOn());

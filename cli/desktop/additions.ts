@@ -15,7 +15,7 @@ export class Additions {
     this.#announced = orNull(() => readFileSync(file, 'utf8').split('\n')) ?? [];
   }
 
-  /** @returns the notifications that are due. */
+  /** Returns the notifications that are due, and records them as announced. */
   after(groups: readonly OwnGroup[], nowMs: number): string[] {
     const recent = announcementsOf(groups).filter((one) => isRecent(one, nowMs));
     const due = recent.filter(({ key }) => !this.#announced.includes(key));

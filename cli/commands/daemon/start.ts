@@ -87,8 +87,9 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
   }
 
   /**
-   * At login nobody sees the error of a start. So the page starts all the same, and announces the standstill.
-   * @throws `error`, except in the systemd unit, whose failure would end the page.
+   * Starts the page's process after the daemon has failed to start, so that it reports the stall: at login nobody sees
+   * the error.
+   * @throws `error`, except in the systemd unit, whose failure would stop the page.
    */
   async #leaveToPage(socket: string, error: unknown): Promise<null> {
     const page = process.stderr.isTTY ? null : await this.#startPage(socket, undefined).catch(() => null);
@@ -97,7 +98,10 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
     return null;
   }
 
-  /** A daemon that stops cleanly removes its socket before it closes its connections. */
+  /**
+   * Waits until the daemon exits, and throws if it crashed. A daemon that stops cleanly removes its socket before it
+   * closes its connections.
+   */
   async #waitForEnd(socket: string): Promise<void> {
     const client = await ControlClient.open(socket, { signal: this.signal, timeoutMs: this.timeoutMs });
     await client.untilClosed(this.signal).finally(() => client.close());
@@ -109,7 +113,10 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
     );
   }
 
-  /** @param socket the running daemon's, which a configuration file may have changed. */
+  /**
+   * Installs the autostart entry, and returns the message.
+   * @param socket the running daemon's, which a configuration file may have changed.
+   */
   async #startAtLogin(socket: string): Promise<string> {
     const options = { signal: this.signal, timeoutMs: this.timeoutMs };
     const client = await ControlClient.open(socket, options);
@@ -118,7 +125,11 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
     return text;
   }
 
-  /** @param wanted undefined keeps the last choice. @returns the page's address, or null if none is wanted. */
+  /**
+   * Starts or stops the page that runs with the daemon.
+   * @param wanted undefined keeps the last choice.
+   * @returns the page's URL, or null if it is off.
+   */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
     const { decline, endPageOfDaemon, readKept, startWithDaemon } = await import('../../desktop/address/always.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);

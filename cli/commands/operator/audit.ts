@@ -69,7 +69,10 @@ It has logins, every change of access, and downloads through the gateway. Paths 
     if (format === FORMATS.text) this.note(count === 0 ? 'The audit trail has no such event.' : `Head: ${head}`);
   }
 
-  /** An empty answer for a mistyped name would read as if nobody had had access. */
+  /**
+   * Throws if the filter's user or group does not exist. An empty result for a mistyped name would read as if nobody
+   * had had access.
+   */
   async #requireKnown({ user_id, group_id }: { user_id: string | null; group_id: string | null }): Promise<void> {
     const unknown = (code: ErrorCode, what: string, listing: string) =>
       new MtError(

@@ -58,7 +58,10 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
     return this.#turnOn(password, { secret: lines[0]!, code: lines[1]!, otp });
   }
 
-  /** After a mistake it asks again, because another run would need a new entry in the app. */
+  /**
+   * Sets up the app interactively. After a mistake it prompts again, because another run would need a new entry in the
+   * app.
+   */
   async #atTerminal(given: string | undefined): Promise<string[]> {
     const { signal } = this;
     const noInput = this.globals['no-input'];

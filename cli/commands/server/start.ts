@@ -34,7 +34,7 @@ import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf }
 import { STORE_OFF } from '../../server/store.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
-/** `typedOptions` reads them by the table, so they need no types. */
+/** The flags of SERVER_OPTIONS. `typedOptions` reads them by that table, so they need no types. */
 const OPTION_FLAGS: Record<never, never> = Object.fromEntries(
   Object.entries(SERVER_OPTIONS).map(([name, option]) => {
     if (option.kind === 'switch') return [name, Flags.boolean({ description: option.description })];
@@ -148,7 +148,7 @@ It returns when they are ready. The store keeps every team group. The first star
     return withStoreWarnings(status, { signal: this.signal, asksStore: false });
   }
 
-  /** The store would only warn of a wrong place. @throws MtError */
+  /** Checks and creates the store's directory. The store itself would only warn of a bad location. @throws MtError */
   async #makeStoreDirectory(path: string): Promise<void> {
     requireTopPlace(path, await this.folderPaths(), homeDir(process.env));
     try {
@@ -169,7 +169,10 @@ It returns when they are ready. The store keeps every team group. The first star
     throw new MtError('INTERRUPTED', 'The server was not started', 'Without --domain, it signs its own certificate.');
   }
 
-  /** A container may have a terminal that nobody watches, so its first process asks nothing. */
+  /**
+   * Applies --registration, or prompts for it on a new server. A container's first process never prompts, since nobody
+   * may be watching its terminal.
+   */
   async #chooseRegistration(typed: Registration | undefined): Promise<void> {
     let chosen = typed;
     if (!chosen && isFounding() && this.canAsk && process.stdout.isTTY && process.pid !== 1)
@@ -177,7 +180,10 @@ It returns when they are ready. The store keeps every team group. The first star
     if (chosen && !requestRegistration(chosen)) this.warning('The disk is full, so --registration was not applied.');
   }
 
-  /** The server runs, so a failure only leaves the warning. @returns the warnings that still hold. */
+  /**
+   * Offers to require a second factor. The server already runs, so a failure only leaves the warning.
+   * @returns the warnings that still apply.
+   */
   async #offerSecondFactor(warnings: readonly ServerWarning[]): Promise<readonly ServerWarning[]> {
     const others = warnings.filter(({ code }) => code !== 'PASSWORD_ONLY');
     if (others.length === warnings.length || !this.canAsk || !process.stdout.isTTY) return warnings;
