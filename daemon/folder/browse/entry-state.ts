@@ -51,7 +51,10 @@ function noteOf(reason: Reason): Pick<EntryRow, 'note' | 'cause' | 'args'> {
   return { note: reason.message, ...causeIn(reason) };
 }
 
-/** A single download or upload, or a file of a watched or ended folder. */
+/**
+ * Returns the state of an entry that no folder receives: a single download or upload, or a file of a watched or
+ * inactive folder.
+ */
 function outsideFolder({ folders, shares }: Stores, groupId: string, path: string): EntryState {
   const file = { groupId, fileName: fileNameOfPath(path) };
   const found = folders.files.intact(file);

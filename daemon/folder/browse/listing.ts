@@ -15,7 +15,7 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Folder } from '../service/folder.ts';
 import { type Stores, stateOf } from './entry-state.ts';
 
-/** A folder can answer alone, so it does not wait out an election. */
+/** The timeout of a tracker query when a folder can supply the listing alone, and so need not wait out an election. */
 const TRACKER_MS_MAX = 2_000;
 
 type Page = Result<ControlApi, 'list_entries'>;
@@ -52,7 +52,7 @@ export async function listEntries(
   return { entries, total: Math.max(entries.length, total - deleted.size), next, is_offline: ranges === null };
 }
 
-/** @returns null if the folder has to answer alone. */
+/** Queries the trackers for every range of the listing. @returns null if the folder must supply the listing alone. */
 async function askTrackers(
   client: TrackerClient,
   folder: Folder | undefined,
@@ -80,7 +80,7 @@ async function askTrackers(
   }
 }
 
-/** The user deleted or renamed it, and the group does not know yet. */
+/** Reports whether the user has deleted or renamed the entry, and that change is not published yet. */
 function isDeletedHere({ record }: Folder, { base, local, remote, problem }: Row): boolean {
   const isGone = local === null || (local.kind === 'unsettled' && local.inode === '');
   return record.mode === 'two-way' && isGone && !problem && base !== null && remote?.revision === base.remote.revision;

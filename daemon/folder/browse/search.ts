@@ -6,7 +6,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 
-/** Hides the round trips, and leaves the connection room for other calls. */
+/** Groups searched concurrently: enough to hide the round trips, while other calls can still use the connection. */
 const GROUPS_AT_ONCE = 8;
 
 type Range = Result<TrackerApi, 'browse'>;

@@ -5,10 +5,13 @@ import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Deleted, listDeleted, type RestoreTrackers, restore } from '../rewind/restore.ts';
 
-/** Deletions in one directory that are further apart are separate rows, so a restore does not bring back what went long before. */
+/**
+ * The longest gap between deletions in one directory that share a row, so that a restore does not bring back files
+ * deleted long before.
+ */
 const BURST_GAP_MS = 60_000;
 
-/** Newest first. */
+/** Merges deletions into trash rows, newest first. */
 export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
   const rows: TrashRow[] = [];
   for (const [path, members] of Map.groupBy(deleted, ({ top }) => top)) {
@@ -29,7 +32,11 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
   return rows.sort((a, b) => b.at - a.at || (a.path < b.path ? -1 : 1));
 }
 
-/** @returns how many files and symlinks came back. @throws MtError with the code of the first refusal, after the others were restored. */
+/**
+ * Restores the entries of one trash row.
+ * @returns how many files and symlinks came back.
+ * @throws MtError with the code of the first refusal, after the others were restored.
+ */
 export async function restoreRow(
   trackers: RestoreTrackers,
   { path, since, at }: Pick<TrashRow, 'path' | 'since' | 'at'>,

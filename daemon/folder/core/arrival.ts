@@ -7,30 +7,36 @@ export interface ProvisioningFacts {
   readonly isStore: boolean;
   readonly isTeam: boolean;
   /**
-   * What this computer has of this very group, not of an earlier one with its id.
-   * - `own`: a folder that the user has named or ended.
-   * - `arrived`: an arrived folder, whose directory is in the top folder.
+   * The folder that this computer has for this group, not for an earlier group with the same id.
+   * - `own`: a folder that the user has set up or stopped.
+   * - `arrived`: a provisioned folder, whose directory is in the top folder.
    * - `moved`: a folder whose directory was moved into the top folder, as when the top folder itself was moved.
-   * - `elsewhere`: an arrived folder whose directory was deleted, or is in an earlier top folder.
+   * - `elsewhere`: a provisioned folder whose directory was deleted, or is in an earlier top folder.
    */
   readonly folder: 'none' | 'own' | 'arrived' | 'moved' | 'elsewhere';
-  /** The user has joined it, or was added by an operator or by somebody who may edit one of the user's groups. */
+  /**
+   * The group needs no confirmation: the user joined it, or was added by an operator or by somebody who may edit one of
+   * the user's groups.
+   */
   readonly isUnasked: boolean;
-  /** The user has asked for it just now. */
+  /** The user has just accepted the group. */
   readonly isAccepted: boolean;
   readonly sizeBytes: number;
-  /** null: no limit, or none is known. */
+  /** The size above which a group needs confirmation. null: no limit, or none is known. */
   readonly askAboveBytes: number | null;
   readonly roomBytes: number | null;
 }
 
-/** `place`: give it a directory in the top folder. `follow`: go on where its directory is now. The others say why it waits. */
+/**
+ * What to do with a group. `leave`: nothing. `place`: create its directory in the top folder. `follow`: continue where
+ * its directory is now. The other values are reasons to wait.
+ */
 export type Arrival = 'leave' | 'place' | 'follow' | Exclude<WaitingGroup['cause'], 'error'>;
 
 export function decideProvisioning(facts: ProvisioningFacts): Arrival {
   const { folder, sizeBytes, askAboveBytes, roomBytes } = facts;
   if (folder === 'moved') return 'follow';
-  // Nobody is there to ask, or to locate a directory. A keeper fetches what fits, and reports the rest.
+  // The store has no user who could confirm or locate a directory. A keeper fetches what fits, and reports the rest.
   if (facts.isStore) return folder === 'none' || folder === 'elsewhere' ? 'place' : 'leave';
   if (folder !== 'none' || !facts.isTeam) return 'leave';
   if (facts.isAccepted) return 'place';

@@ -1,20 +1,20 @@
-// Sorts a directory's files by what a first sync would do with each. docs/folders.md has the table.
+// Classifies a directory's files by what a first sync would do with each. docs/folders.md has the table.
 import type { Finding } from '../../../codec/control/preview-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { GroupPast } from './group-past.ts';
 
-/** Of one content. A licence text may be at thousands of paths. */
+/** The most paths remembered for one content. A licence text may be at thousands of paths. */
 const TWINS_MAX = 16;
 
 export interface LocalFile {
-  /** As the group would spell it. */
+  /** The path as the group would spell it. */
   readonly path: string;
   readonly size: number;
 }
 
 export interface GroupEntry extends LocalFile {
   readonly kind: 'file' | 'bundle' | 'directory' | 'link';
-  /** Hex; '' unless it is a file. */
+  /** The content hash in hex; '' unless the entry is a file. */
   readonly hash: string;
   readonly mayEdit: boolean;
 }
@@ -40,17 +40,17 @@ export class Comparer {
       if (kind !== 'file') continue;
       this.#sizes.add(size);
       const twins = this.#twins.get(hash) ?? [];
-      // One empty file is no copy of another.
+      // Empty files do not count as copies of each other.
       if (size > 0 && twins.length < TWINS_MAX) this.#twins.set(hash, [...twins, path]);
     }
   }
 
-  /** Whether the file's content can change its verdict. */
+  /** Reports whether the file's content can change its verdict. */
   needsHash({ path, size }: LocalFile): boolean {
     return !this.#isInBundle(path) && (this.#sizes.has(size) || this.#past.marksAt(path).length > 0);
   }
 
-  /** @param hash null: the file was not read. */
+  /** Predicts what a first sync would do with a file. @param hash null if the file was not read. */
   judge({ path, size }: LocalFile, hash: string | null): Verdict {
     const entry = this.#entries.get(path);
     const mayBeEqual = entry?.kind === 'file' && entry.size === size;
@@ -66,7 +66,7 @@ export class Comparer {
     return twins ? { path, size, kind: 'elsewhere', outcome, twins } : { path, size, kind: 'new', outcome };
   }
 
-  /** The trackers have no hash for each file of a bundle. */
+  /** Reports whether the path is inside a bundle, for whose files the trackers have no hashes. */
   #isInBundle(path: string): boolean {
     const parent = parentOf(path);
     return parent !== '' && (this.#entries.get(parent)?.kind === 'bundle' || this.#isInBundle(parent));

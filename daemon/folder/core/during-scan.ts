@@ -1,24 +1,27 @@
-// Decides which rows may be reconciled while a scan of the whole folder is unfinished: those whose step cannot depend on what the rest of
-// the disk has. Any missing entry may turn out to be renamed, and any change that no event reported may be part of a mass change, which the
-// guard must judge as a whole.
+// Decides which rows may be reconciled while a scan of the whole folder is unfinished: those whose step cannot depend
+// on what the rest of the disk has. Any missing entry may turn out to be renamed, and any change that no event reported
+// may be part of a mass change, which the guard must evaluate as a whole.
 
 import { ancestorsOf } from './ancestors.ts';
 import { isIdentical, isSame, type Row, type TreeView } from './entries.ts';
 
 interface Scan {
-  /** Its new entries are no changes: there was no base before it. */
+  /** The folder had no base before this scan, so the entries that the scan finds are not changes. */
   readonly isOfNewFolder: boolean;
-  /** Whether the watcher has reported a change of the path. */
+  /** Reports whether the watcher has reported a change of the path. */
   isReported(path: string): boolean;
 }
 
-/** The directories above the row and above its `formerRows` must have been read. */
+/**
+ * Reports whether the row may be reconciled before the full scan finishes. The directories above the row and above its
+ * `formerRows` must have been read.
+ */
 export function mayPrecedeScan(row: Row, view: TreeView, scan: Scan): boolean {
   if (row.local?.kind === 'ignored' && !row.base && !row.remote) return true;
   return [...ancestorsOf(row.path, view), row].every((level) => isIndependent(level, view, scan));
 }
 
-/** The rows from which the group has moved an entry that is new at this path. */
+/** Returns the rows from which the group has moved an entry that is new at this path. */
 export function formerRows({ path, base, remote }: Row, view: TreeView): Row[] {
   return remote && !base ? view.withBaseId(remote.id).filter((other) => other.path !== path) : [];
 }

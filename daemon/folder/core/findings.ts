@@ -1,9 +1,9 @@
-// Sums up the verdicts of a comparison. A directory that the group has under another name becomes one example.
+// Summarises the verdicts of a comparison. A directory that the group has under another name becomes one example.
 import type { Example, Finding } from '../../../codec/control/preview-api.ts';
 import { lastName, parentOf } from '../../../codec/group-path.ts';
 import type { Verdict } from './comparison.ts';
 
-/** For each finding. With the longest paths, the answer still fits a frame. */
+/** Examples for each finding. Even with the longest paths, the response fits in a frame. */
 const EXAMPLES_MAX = 5;
 const KINDS: readonly Finding['kind'][] = ['equal', 'new', 'different', 'elsewhere', 'unchecked'];
 
@@ -21,7 +21,10 @@ export function findingsOf(verdicts: readonly Verdict[]): Finding[] {
   });
 }
 
-/** The largest first. A directory counts as renamed if one directory of the group has at least half of its files, and none is in place. */
+/**
+ * Returns the apparent renames, those with the most files first. A directory counts as renamed if one directory of the
+ * group has at least half of its files, and none is in place.
+ */
 function renamesIn(elsewhere: readonly Verdict[], all: readonly Verdict[]): Example[] {
   const totals = new Map<string, number>();
   const inPlace = new Set<string>();
@@ -54,7 +57,7 @@ interface Pair {
   readonly there: string;
 }
 
-/** The directories below which the file and one of its twins have the same relative path. */
+/** Returns the directories below which the file and one of its twins have the same relative path. */
 function directoryPairsOf({ path, twins = [] }: Verdict): Pair[] {
   const above = ({ here, there }: Pair): Pair[] => {
     const pair = { here: parentOf(here), there: parentOf(there) };

@@ -3,9 +3,9 @@ import { parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { OwnSelection } from './selection.ts';
 
 /**
- * A path follows its own entry, or its nearest ancestor if the group has no entry there. If it arrives at a path that the selection names
- * already, it overrides that one, which described another entry.
- * @param places by the path that an entry had, the one that it has now.
+ * Returns the selection with its paths moved. A path follows its own entry, or its nearest ancestor if the group has no
+ * entry there. A moved path overrides one that the selection already names, which described another entry.
+ * @param places maps each entry's former path to its current one.
  */
 export function followed(selection: OwnSelection, places: ReadonlyMap<string, string>): OwnSelection {
   const follow = (path: string): string => {

@@ -1,26 +1,26 @@
-// A group's past as `list_past` gives it. It foresees which files a first sync will treat as old copies, which the sync itself asks the
-// trackers (`check_past`). It does not know purged contents.
+// A group's history from `list_past`. It predicts which files a first sync will treat as old copies; the sync itself
+// queries `check_past`. Purged contents are not included.
 import { join, lastName, parentOf } from '../../../codec/group-path.ts';
 import type { PastPage } from '../../../codec/tracker/tree-rpc.ts';
 
 export class GroupPast {
-  /** By a former place, the present paths of the directories that have left it. */
+  /** Maps a former path to the current paths of the directories that moved from there. */
   readonly #moves = new Map<string, Set<string>>();
   readonly #marks = new Map<string, string[]>();
   readonly #directories = new Map<string, readonly string[]>([['', ['']]]);
 
-  /** All pages come before the first question. */
+  /** Adds a page of history. All pages must be added before the first lookup. */
   add({ moves, paths }: PastPage): void {
     for (const { from, to } of moves) this.#moves.set(from, (this.#moves.get(from) ?? new Set<string>()).add(to));
     for (const { path, marks } of paths) this.#marks.set(path, [...(this.#marks.get(path) ?? []), ...marks]);
   }
 
-  /** The path itself, and where its directories have taken it. */
+  /** Returns the path itself, and the paths to which directory moves have taken it. */
   placesOf(path: string): string[] {
     return this.#directoriesAt(parentOf(path)).map((directory) => join(directory, lastName(path)));
   }
 
-  /** The hash prefixes of the contents that were replaced, moved or deleted at those places. */
+  /** Returns the hash prefixes of the contents that were replaced, moved or deleted at any of `placesOf(path)`. */
   marksAt(path: string): string[] {
     return this.placesOf(path).flatMap((place) => this.#marks.get(place) ?? []);
   }

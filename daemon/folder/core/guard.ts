@@ -22,7 +22,7 @@ const SYNCED_KINDS: ReadonlySet<Local['kind']> = new Set(['file', 'bundle', 'dir
 /** Whether the trackers count this folder as a holder of the content, which is therefore not new. */
 type IsPublished = (hash: string) => boolean;
 
-/** Distinct files. */
+/** The counts of distinct files by which the guard decides. */
 export interface Tally {
   /** Deleted or overwritten by commits within the window. */
   readonly published: number;
@@ -30,11 +30,14 @@ export interface Tally {
   readonly pending: number;
   /** Still being debounced or hashed, so each may turn out to be a rename or no change. */
   readonly unsettled: number;
-  /** The most that the folder has had within the window. */
+  /** The most files that the folder has had within the window. */
   readonly files: number;
 }
 
-/** `wait`: nothing is published until the unsettled files decide it, so that the first part of a mass change does not slip through. */
+/**
+ * The guard's decision. `wait`: nothing is published until the unsettled files decide it, so that the first part of a
+ * mass change does not slip through.
+ */
 export type Verdict = 'publish' | 'wait' | 'hold';
 
 export function verdictOf({ published, pending, unsettled, files }: Tally): Verdict {
@@ -46,7 +49,7 @@ export function isMass(count: number, files: number): boolean {
   return count >= GUARD_FILES_MIN && count * GUARD_SHARE_DIVISOR >= files;
 }
 
-/** How a row counts in the tally; null if it does not. */
+/** Returns how a row counts in the tally; null if it does not. */
 export function classify(
   row: Row,
   view: TreeView,
@@ -55,7 +58,7 @@ export function classify(
 ): 'pending' | 'unsettled' | null {
   if (!hasContent(row.remote) || isSame(row.local, row.base?.local)) return null;
   const step = reconcile(row, view, policy);
-  // It may turn out to be an old copy.
+  // The entry may turn out to be an old copy.
   if (step.op === 'ask') return 'unsettled';
   if (step.op !== 'rest') {
     if (!destroys(row, step, view, isPublished)) return null;
@@ -69,7 +72,7 @@ export function classify(
   return isRemoved && destroys(row, { op: 'remove' }, view, isPublished) ? 'pending' : null;
 }
 
-/** Whether the step ends or replaces a file of the group, and the user has not confirmed that. */
+/** Reports whether the step removes or replaces a file of the group, and the user has not confirmed that. */
 export function destroys(row: Row, { op }: Step, view: TreeView, isPublished: IsPublished): boolean {
   const { base, local, remote, marks } = row;
   if (!hasContent(remote) || !['put', 'link', 'mkdir', 'remove'].includes(op)) return false;
@@ -84,8 +87,9 @@ function hasPublishedFile({ local }: Row, isPublished: IsPublished): boolean {
 }
 
 /**
- * Whether the row is a file that the user has added, or may turn out to be one. Each added file makes up for one deletion of its content: the
- * group loses nothing if a copy stays, or if the file was not there ten minutes ago. A renamed file is none.
+ * Reports whether the row is a file that the user has added, or may turn out to be one. Each added file offsets one
+ * deletion of its content: the group loses nothing if a copy stays, or if the file was not there ten minutes ago. A
+ * renamed file is not an addition.
  */
 export function isAddition({ path, base, local, remote, marks }: Row, view: TreeView): boolean {
   if (!local?.inode || base || remote || marks.preexisting || marks.unshared) return false;
@@ -97,14 +101,15 @@ function isMovedFrom({ base, local }: Row, moved: Local): boolean {
   return base !== null && isSameFile(base.local, moved) && local?.inode !== moved.inode;
 }
 
-/** The mark `confirmed`. It names the content, so a later change of the file is not covered. */
+/** Returns the value for the mark `confirmed`. It names the content, so a later change of the file is not covered. */
 export function confirmationOf({ local }: Row): string {
   return local?.content ?? '';
 }
 
 /**
- * The fields with which the reconciler takes the row's local change for an outdated copy: it fetches the group's entry, and archives the
- * local one for 30 days. @returns null if the row has no change to publish.
+ * Returns the base and marks that undo a local change. The reconciler then treats the change as an outdated copy: it
+ * fetches the group's entry, and archives the local one for 30 days.
+ * @returns null if the row has no change to publish.
  */
 export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'base' | 'marks'> | null {
   const { base, local, remote, marks } = row;
@@ -121,13 +126,13 @@ export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'bas
   return { base: { local, remote: assumedRemote(local) }, marks: { ...lastingMarks(marks), outdated: true } };
 }
 
-/** Whether the group lacks the entry only because this folder has ended the bundle that had it. */
+/** Reports whether the group lacks the entry only because this folder has unpacked the bundle that contained it. */
 function completesUnpacking({ path, local, remote, marks }: Row, view: TreeView): boolean {
   if (remote || marks.pendingPart !== local!.content) return false;
   return ancestorsOf(path, view).every((above) => above.remote?.kind !== 'bundle');
 }
 
-/** Other rows whose local entry has the inode of this row's base. */
+/** Returns other rows whose local entry has the inode of this row's base. */
 function sameInode({ path, base }: Row, view: TreeView): Row[] {
   const inode = base?.local.inode;
   return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];

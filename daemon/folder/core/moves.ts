@@ -17,7 +17,7 @@ import {
 } from './entries.ts';
 import { type Policy, rest, type Step } from './steps.ts';
 
-/** For a local entry without a base: the step that treats it as renamed. */
+/** Returns the step that treats a local entry without a base as renamed, or null if no rename applies. */
 export function localMove(row: Row, local: Local, view: TreeView, policy: Policy): Step | null {
   const source = sourceOf(row, local, view);
   if (!source || isBelow(row.path, source.path)) return null;
@@ -43,12 +43,15 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
-/** Whether the group has or had the base's entry at this row's path. */
+/** Reports whether the group has or had the base's entry at this row's path. */
 function isMovedInGroup({ remote, marks }: Row, base: Base): boolean {
   return [remote, ...(marks.incoming ?? [])].some((entry) => entry?.id === base.remote.id);
 }
 
-/** Whether the entry has followed the group's move, as in a run that crashed, and gets its base once its old path has been scanned. */
+/**
+ * Reports whether the entry has followed the group's move, as in a run that crashed, and gets its base once its old
+ * path has been scanned.
+ */
 export function awaitsBase(row: Row, view: TreeView): boolean {
   const { local, state } = row;
   if (!local || state !== 'moving') return false;
@@ -56,7 +59,10 @@ export function awaitsBase(row: Row, view: TreeView): boolean {
   return source !== undefined && isMovedInGroup(row, source.base!);
 }
 
-/** The earlier version with which a file has followed the group's move to this path, in a run that crashed before a restore. */
+/**
+ * Returns the earlier version with which a file has followed the group's move to this path, in a run that crashed
+ * before a restore.
+ */
 export function formerlyMoved({ base, local, marks }: Row, view: TreeView): FormerEntry | undefined {
   if (base || local?.kind !== 'file') return undefined;
   const sources = marks.formerIncoming?.flatMap(({ remote }) => view.withBaseId(remote.id));
@@ -70,14 +76,17 @@ function sourceOf({ path }: Row, local: Local, view: TreeView): Row | undefined 
   return view.withInode(local.inode).find((other) => other.path !== path && wasEntry(other, local));
 }
 
-/** Being debounced or hashed. A file that has kept changing for long has a note, and is a problem instead. */
+/**
+ * Reports whether the entry is being debounced or hashed. A file that has kept changing for long has a note, and is a
+ * problem instead.
+ */
 export function isUnsettled({ local }: Row): boolean {
   return local?.kind === 'unsettled' && local.note === '';
 }
 
 /**
- * Whether another entry has taken the name of the base's directory, as after `mv current 2026; mkdir current`. Without birth times, a disk
- * that has renumbered its inodes would look the same.
+ * Reports whether another entry has taken the name of the base's directory, as after `mv current 2026; mkdir current`.
+ * Without birth times, a disk that has renumbered its inodes would look the same.
  */
 export function isReplaced({ base, local, marks }: Pick<Row, 'base' | 'local' | 'marks'>): boolean {
   if (base?.local.kind !== 'directory' || base.remote.began === UNCONFIRMED || !local) return false;
@@ -86,23 +95,26 @@ export function isReplaced({ base, local, marks }: Pick<Row, 'base' | 'local' | 
   return local.kind === 'file' || local.kind === 'link';
 }
 
-/** Whether the base's directory is no longer known to be at this path. */
+/** Reports whether the base's directory is no longer known to be at this path. */
 export function hasLeftDisk(row: Row): boolean {
   return row.base?.local.kind === 'directory' && (row.local?.kind !== 'directory' || isReplaced(row));
 }
 
-/** Whether the group no longer has the base's entry at this path. */
+/** Reports whether the group no longer has the base's entry at this path. */
 export function hasLeftGroup({ base, remote }: Row): boolean {
   return base !== null && base.remote.id !== remote?.id;
 }
 
-/** Whether the group has removed the base's bundle, beyond doubt, and another entry has its name. */
+/** Reports whether the group has certainly removed the base's bundle, and another entry has its name. */
 export function isBundleSupplanted({ base, remote, marks }: Row): boolean {
   if (base?.local.kind !== 'bundle' || base.remote.began === UNCONFIRMED || marks.lost || marks.stopped) return false;
   return remote !== null && base.remote.id !== 0 && base.remote.id !== remote.id;
 }
 
-/** Whether the user has moved this file here from a path where the group still has it. It is no old copy then, whatever this path once had. */
+/**
+ * Reports whether the user has moved this file here from a path where the group still has it. It is not an old copy
+ * then, whatever this path once had.
+ */
 export function isCurrentElsewhere({ path, local }: Row, view: TreeView): boolean {
   const isSource = (other: Row): boolean =>
     other.path !== path &&
@@ -113,7 +125,10 @@ export function isCurrentElsewhere({ path, local }: Row, view: TreeView): boolea
   return local?.kind === 'file' && view.withInode(local.inode).some(isSource);
 }
 
-/** A file or bundle may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
+/**
+ * Reports whether `local` is the entry that the row's base describes. A file or bundle may have been edited too. The
+ * move then gives it its base, against which the edit is published as the next version.
+ */
 function wasEntry({ base, remote, marks }: Row, local: Local): boolean {
   return (
     base !== null &&
@@ -123,34 +138,38 @@ function wasEntry({ base, remote, marks }: Row, local: Local): boolean {
   );
 }
 
-/** The other rows whose local entry has the inode of this row's base. */
+/** Returns the other rows whose local entry has the inode of this row's base. */
 export function successorsOf({ path, base }: Row, view: TreeView): Row[] {
   const { inode } = base!.local;
   return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];
 }
 
-/** Whether a missing bundle is a directory under another name now, so that it was also edited. */
+/** Reports whether a missing bundle is a directory under another name now, so that it was also edited. */
 export function isEditedElsewhere(row: Row, view: TreeView): boolean {
   return row.base!.local.kind === 'bundle' && successorsOf(row, view).some(({ local }) => local!.kind === 'directory');
 }
 
-/** Whether such a bundle has left its path in the group, and only the trackers can tell a removal from a loss. */
+/**
+ * Reports whether a renamed and edited bundle has left its path in the group, so that only the trackers can distinguish
+ * a removal from a loss.
+ */
 export function isRemovalInDoubt(row: Row, view: TreeView): boolean {
   return !row.local && row.marks.unverified === true && hasLeftGroup(row) && isEditedElsewhere(row, view);
 }
 
-/** Whether a missing entry has another name on the disk now. */
+/** Reports whether a missing entry has another name on the disk now. */
 export function isRenamed(row: Row, view: TreeView): boolean {
   return successorsOf(row, view).some(({ local, state }) => state !== 'ignored' && isSameFile(row.base!.local, local!));
 }
 
-/** Whether a missing directory has been renamed, and its move is about to be published. */
+/** Reports whether a missing directory has been renamed, and its move is about to be published. */
 export function awaitsMove(row: Row, view: TreeView): boolean {
   return successorsOf(row, view).some(({ local, state }) => state === 'moving' && isSameFile(row.base!.local, local!));
 }
 
 /**
- * Whether a missing entry may have been renamed, and its new name is not published. Its removal depends on that.
+ * Reports whether a missing entry may have been renamed, and its new name is not published. Its removal depends on
+ * that.
  * @param mayRemove false for a watch, which publishes no removal and only stops serving the entry.
  */
 export function awaitsDestination(row: Row, view: TreeView, mayRemove = true): boolean {
@@ -164,7 +183,10 @@ export function awaitsDestination(row: Row, view: TreeView, mayRemove = true): b
   });
 }
 
-/** For a remote entry without a base or a local entry: the step that renames the local file instead of fetching it. */
+/**
+ * Returns the step that renames a local file instead of fetching a remote entry that has no base or local entry, or
+ * null if no rename applies.
+ */
 export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Policy): Step | null {
   const source = row.marks.unmovable ? undefined : view.withBaseId(remote.id).find(({ path }) => path !== row.path);
   if (!source?.base || source.base.remote.began === UNCONFIRMED || source.remote?.id === remote.id) return null;
@@ -184,8 +206,8 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
 }
 
 /**
- * The group has moved a directory that the user may have renamed too. The group's name wins: the bases go to where the directory is, and
- * from there it is renamed like any other.
+ * Returns the step for a directory that the group has moved and the user may have renamed too. The group's name wins:
+ * the bases go to where the directory is, and from there it is renamed like any other.
  */
 function concurrentMove(source: Row, view: TreeView): Step | null {
   if (source.base!.local.kind !== 'directory') return null;

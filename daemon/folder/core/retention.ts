@@ -6,7 +6,7 @@ import type { Lifetime } from '../../../codec/thinning.ts';
 import { worthOf } from '../../../codec/thinning.ts';
 import type { PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 
-/** Of the capacity of the folder's disk, unless the user sets a limit. */
+/** The archive's limit as a fraction of the disk's capacity, unless the user sets a limit. */
 export const ARCHIVE_SHARE_DEFAULT = 1 / 5;
 /** Archived versions of one path, and how many of the latest are never thinned. The trackers have the same limits. */
 export const VERSIONS_PER_FILE_MAX = 200;
@@ -22,42 +22,50 @@ export type DestroyReason =
   | 'purged'
   | 'link ended';
 
-/** What the group says about an archived content, and what the archive's policy wants. Absent means false. */
+/** An archived content's status in the group and under the archive's policy. An absent flag is false. */
 export interface Standing {
-  /** As `check_contents` answers: null for a current version, 0 if the trackers do not know it, else when it was replaced. */
+  /**
+   * From `check_contents`: null for a current version, 0 if the trackers do not know the content, else when it was
+   * replaced.
+   */
   readonly retiredAtMs: number | null;
-  /** A snapshot needs it. */
+  /** A snapshot needs the content. */
   readonly isPinned?: boolean;
-  /** `mt keep --versions` covers it. */
+  /** `mt keep --versions` covers the content. */
   readonly isKeptVersion?: boolean;
-  /** It was chosen to bring the archive, a keeper's quota or the disk back within its limit. */
+  /** Chosen to bring the archive, a keeper's quota or the disk back within its limit. */
   readonly isOverLimit?: boolean;
-  /** It was chosen among too many versions of one file. */
+  /** Chosen because its file has too many versions. */
   readonly isThinned?: boolean;
   /** Another archived file has the content, unchanged, and no program has that one open for writing. */
   readonly hasDuplicate?: boolean;
   /** Other daemons have just confirmed their copies, and the log has accepted the eviction. */
   readonly isProven?: boolean;
-  /** The trackers have just said that the owner purged it. */
+  /** The trackers have just reported that the owner purged the content. */
   readonly isPurged?: boolean;
-  /** It was copied for links that have all ended, and a file in the folder equals it now. */
+  /** The file was copied for public links that are all expired or revoked, and a file in the folder equals it now. */
   readonly isLinkEnded?: boolean;
 }
 
 export interface ArchivedFacts extends Standing {
   /** Unix ms. */
   readonly archivedAtMs: number;
-  /** `unreceived`: the group may never have received it, or has lost it in a recovery. `evicted`: it was current when it left the folder. */
+  /**
+   * Why the file is in the archive. `unreceived`: the group may never have received it, or has lost it in a recovery.
+   * `evicted`: it was current when it left the folder.
+   */
   readonly fate: 'retired' | 'unreceived' | 'evicted';
-  /** It was hashed after it was archived, and has not changed since. */
+  /** The file was hashed after it was archived, and has not changed since. */
   readonly isVerified: boolean;
-  /** How a program has it open. */
+  /** How a program has the file open. */
   readonly handle: 'read' | 'write' | null;
 }
 
 /**
- * These are no reasons: the trackers have forgotten the version; an equal file is in the folder; another computer is listed as a holder.
- * @param nowMs by a clock that is surely not ahead. @returns null if the file must stay.
+ * Returns the reason for which an archived file may be deleted. These are not reasons: the trackers have forgotten the
+ * version; an equal file is in the folder; another computer is listed as a holder.
+ * @param nowMs by a clock that is surely not ahead.
+ * @returns null if the file must stay.
  */
 export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason | null {
   const { retiredAtMs, isOverLimit } = file;
@@ -76,7 +84,10 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   return file.isThinned && !file.isKeptVersion ? 'thinned' : null;
 }
 
-/** Thinning may have made the trackers forget a version before the purge. It is then known by its path and age. */
+/**
+ * Reports whether a purge covers an archived file. Thinning may have made the trackers forget a version before the
+ * purge. It is then known by its path and age.
+ */
 export function isPurged(
   { fate, archivedAtMs }: Pick<ArchivedFacts, 'fate' | 'archivedAtMs'>,
   verdict: PurgeVerdict,
@@ -84,17 +95,20 @@ export function isPurged(
   return verdict.purged || (fate !== 'unreceived' && archivedAtMs < verdict.path_purged_at);
 }
 
-/** Such a content only expires. */
+/** Reports whether the group never received the content or has lost it. Limits and thinning spare such a content. */
 export function isUnreceived({ fate, retiredAtMs }: Pick<ArchivedFacts, 'fate' | 'retiredAtMs'>): boolean {
   return fate === 'unreceived' && retiredAtMs === 0;
 }
 
-/** The space that a folder leaves free: 1 % of its disk, within bounds. */
+/** Returns the space that a folder leaves free: 1 % of its disk, within bounds. */
 export function reserveOf(capacityBytes: number): number {
   return Math.min(1024 * MIB, Math.max(4 * MIB, capacityBytes / 100));
 }
 
-/** Of the versions of one path, those beyond the limit: first the ones that the trackers have forgotten, then the least useful. */
+/**
+ * Returns the versions of one path that exceed the limit: first the ones that the trackers have forgotten, then the
+ * least useful.
+ */
 export function chooseThinned<T extends Lifetime & Standing>(versions: readonly T[], nowMs: number): T[] {
   if (versions.length <= VERSIONS_PER_FILE_MAX) return [];
   const older = versions.toSorted((a, b) => a.untilMs - b.untilMs).slice(0, -LATEST_KEPT);
@@ -104,7 +118,7 @@ export function chooseThinned<T extends Lifetime & Standing>(versions: readonly 
   return older.slice(0, versions.length - VERSIONS_PER_FILE_MAX);
 }
 
-/** The versions to evict so that `excessBytes` become free: by their worth, then oldest first. */
+/** Returns the versions to evict so that `excessBytes` become free: by their worth, then oldest first. */
 export function chooseEvicted<T extends Lifetime & { readonly sizeBytes: number }>(
   versions: readonly T[],
   excessBytes: number,

@@ -16,7 +16,10 @@ export interface RewindPlan {
   readonly skipped: readonly string[];
 }
 
-/** @param differences sorted by path. */
+/**
+ * Returns the reverts that undo the differences, and the paths that cannot be rewound.
+ * @param differences sorted by path.
+ */
 export function planRewind(differences: readonly Difference[]): RewindPlan {
   const byPath = new Map(differences.map((one) => [one.path, one]));
   const withVerdict = (...verdicts: Difference['verdict'][]) =>
@@ -93,8 +96,9 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
 }
 
 /**
- * The directories that the plan would empty under one name and build again under another. Moving them back instead keeps their ids, so
- * their deleted files and history follow. None of those returned is in another, under either name.
+ * Returns the directories that the plan would empty under one name and build again under another. Moving them back
+ * instead keeps their ids, so their deleted files and history follow. None of those returned is in another, under
+ * either name.
  */
 export function directoryMovesOf({ reverts }: RewindPlan): PlannedRevert[] {
   const differences = reverts.map(({ difference }) => difference);
@@ -111,7 +115,10 @@ export function directoryMovesOf({ reverts }: RewindPlan): PlannedRevert[] {
   return moves.filter(({ difference, from }) => !isNested(difference.path) && !isNested(from.path));
 }
 
-/** @param byEntry the trackers find the earlier state by its entry's id, since the path may have had another name then. */
+/**
+ * Converts a planned revert to its wire form.
+ * @param byEntry the trackers find the earlier state by its entry's id, since the path may have had another name then.
+ */
 export function revertOf(
   { difference: { path, expect, revision, before }, from }: PlannedRevert,
   byEntry: boolean,

@@ -12,14 +12,14 @@ export interface Sized {
   readonly treeBytes: number;
 }
 
-/** The space of a stored content. Small files take whole blocks. */
+/** Returns the disk usage of a stored content. Small files take whole blocks. */
 export function costOf({ sizeBytes, treeBytes }: Sized): number {
   const blocks = Math.ceil(sizeBytes / BLOCK_BYTES) * BLOCK_BYTES;
   const slack = Math.floor(treeBytes / TREE_ENTRY_BYTES) * BLOCK_BYTES + blocks - sizeBytes;
   return slack > sizeBytes * SLACK_COUNTED ? sizeBytes + slack : sizeBytes;
 }
 
-/** The space during the download: a bundle is unpacked beside its packed form. */
+/** Returns the peak disk usage during a download: a bundle is unpacked beside its packed form. */
 export function peakOf(content: Sized): number {
   return costOf(content) + (content.treeBytes > 0 ? content.sizeBytes : 0);
 }

@@ -4,9 +4,9 @@ import { isBelow, parentOf } from '../../../codec/group-path.ts';
 import { ancestorsOf } from './ancestors.ts';
 import type { Marks, Row, TreeView } from './entries.ts';
 
-/** As a folder stores it. */
+/** A selection as a folder stores it, with the bookkeeping for `mt free`. */
 export type OwnSelection = Selection & {
-  /** The paths of `skip` that `mt free` added for single files. Each ends when its file is deleted. */
+  /** The paths of `skip` that `mt free` added for single files. Each is removed when its file is deleted. */
   readonly freed?: readonly string[];
   /** The freed files that a restore has taken from the group. Each is freed again if the next entry at its path has its content. */
   readonly awaited?: readonly { readonly path: string; readonly content: string }[];
@@ -14,7 +14,10 @@ export type OwnSelection = Selection & {
 
 export const EVERYTHING: Selection = { only: [], skip: [] };
 
-/** The most specific entry at or above the path decides. A directory on the way to an `only` or `pinned` path is selected too. */
+/**
+ * Reports whether a path is selected. The most specific entry at or above the path decides. A directory on the way to
+ * an `only` or `pinned` path is selected too.
+ */
 export function isSelected(path: string, { only, skip, pinned = [] }: Selection): boolean {
   if (only.length + skip.length === 0) return true;
   if ([only, pinned].some((entries) => entries.some((entry) => isBelow(entry, path)))) return true;
@@ -23,13 +26,13 @@ export function isSelected(path: string, { only, skip, pinned = [] }: Selection)
   return Math.max(depthIn(only), depthIn(pinned), only.length === 0 ? 0 : -1) > depthIn(skip);
 }
 
-/** Whether everything that may be below a path is selected. It may answer false for a pinned path. */
+/** Reports whether everything that may be below a path is selected. It may return false for a pinned path. */
 export function isSelectedWhole(path: string, { only, skip }: Selection): boolean {
   const covers = (entry: string): boolean => entry === path || isBelow(path, entry);
   return (only.length === 0 || only.some(covers)) && !skip.some((entry) => covers(entry) || isBelow(entry, path));
 }
 
-/** The selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
+/** Returns the selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
 export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: OwnSelection): Set<string> {
   const paths = new Set<string>();
   for (let path of [...only, ...skip, ...pinned, ...awaited.map((one) => one.path)])
@@ -37,7 +40,7 @@ export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: OwnSele
   return paths;
 }
 
-/** The outermost local entries that a change of the selection leaves out. */
+/** Returns the outermost local entries that a change of the selection leaves out. */
 export function rootsLeftOut(before: Selection, after: Selection, view: TreeView): string[] {
   const mixed = new Set([...anchorPathsOf(before), ...anchorPathsOf(after)]);
   const search = (directory: string): string[] =>
@@ -48,7 +51,7 @@ export function rootsLeftOut(before: Selection, after: Selection, view: TreeView
   return search('');
 }
 
-/** The mark `deselected` for a row that a new selection leaves out. */
+/** Returns the mark `deselected` for a row that a new selection leaves out. */
 export function markOfLeftOut({ path, base, local }: Row, view: TreeView): Marks['deselected'] {
   // While a missing or replaced directory is debounced, the rows below it keep their last known entries.
   const above = base ? ancestorsOf(path, view).map((ancestor) => ancestor.local) : [];
@@ -58,12 +61,14 @@ export function markOfLeftOut({ path, base, local }: Row, view: TreeView): Marks
   return base && local.inode === '' ? 'vanishing' : 'leaves';
 }
 
-/** As the control API has it. */
+/** Returns the selection without its bookkeeping, for the control API. */
 export function shownSelection({ freed: _freed, awaited: _awaited, ...selection }: OwnSelection): Selection {
   return selection;
 }
 
-/** The selection with this path ('' for the top) and everything below it added. Every other file stays as it is. */
+/**
+ * Returns the selection with this path ('' for the top) and everything below it added. Every other file stays as it is.
+ */
 export function withSelected(before: OwnSelection, path: string): OwnSelection {
   if (path === '') return EVERYTHING;
   const rest = withoutEntriesAt(before, path);
@@ -72,21 +77,21 @@ export function withSelected(before: OwnSelection, path: string): OwnSelection {
   return { ...rest, only: [...rest.only.filter((entry) => entry !== NO_PATH), path] };
 }
 
-/** The opposite of `withSelected`. */
+/** Returns the selection without this path ('' for the top) and everything below it. */
 export function withDeselected(before: OwnSelection, path: string): OwnSelection {
   if (path === '') return { only: [NO_PATH], skip: [] };
   const rest = withoutEntriesAt(before, path);
   return isSelected(path, rest) ? { ...rest, skip: [...rest.skip, path] } : rest;
 }
 
-/** As `withDeselected`, for as long as the group has the file that is at this path now. */
+/** Returns the selection without this file, for as long as the group has the file that is at this path now. */
 export function withFreedFile(before: OwnSelection, path: string): OwnSelection {
   if (!isSelected(path, before)) return before;
   const after = withDeselected(before, path);
   return after.skip.includes(path) ? { ...after, freed: [...(after.freed ?? []), path] } : after;
 }
 
-/** The selection without the freed files that have been deleted. */
+/** Returns the selection without the freed files that have been deleted. */
 export function withoutDeleted(before: OwnSelection, isDeleted: (path: string) => boolean): OwnSelection {
   const { freed = [], ...selection } = before;
   const { ended = [], lasting } = Object.groupBy(freed, (path) => (isDeleted(path) ? 'ended' : 'lasting'));

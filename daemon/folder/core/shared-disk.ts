@@ -1,28 +1,28 @@
-// Lets the store's folders share one disk: the archives of all groups make room for any group's current files. Each keeper plans alone, and
-// meets the others only here. It is pure.
+// Lets the store's folders share one disk: the archives of all groups free space for any group's current files. Each
+// keeper plans alone, and coordinates with the others only here. It is pure.
 //
-//   a plan lacks room ──ask──▶ the oldest spare versions are chosen ──take──▶ their keepers evict them ──done──▶ it plans again
+//   a plan lacks space ──▶ the oldest spare versions are chosen ──▶ their keepers evict them ──▶ a new plan
 
-/** An archived version that other groups' current files come before. */
+/** An archived version that may be evicted for other groups' current files. */
 export interface Spare {
   readonly retiredAtMs: number;
   readonly bytes: number;
 }
 
-/** What a keeper's plan must know of the others. */
+/** What a keeper's plan must know of the other keepers on its disk. */
 export interface Neighbours {
-  /** How much of its own spare versions it is to evict for them. */
+  /** The bytes of its own spare versions that this keeper must evict for the others. */
   readonly owedBytes: number;
-  /** How much they could evict for it. */
+  /** The bytes that the others could evict for this keeper. */
   readonly spareBytes: number;
-  /** One of them lacks current files. */
+  /** Another keeper lacks current files. */
   readonly areLacking: boolean;
 }
 
-/** What the others must know of a keeper's plan. */
+/** What the other keepers on the disk must know of a keeper's plan. */
 export interface Share {
   readonly spare: readonly Spare[];
-  /** What they are to evict for it. */
+  /** The bytes that the others must evict for this keeper. */
   readonly neededBytes: number;
   /** Current files do not fit, or are still being fetched. */
   readonly isLacking: boolean;
@@ -36,10 +36,13 @@ export interface Tenant {
 export class SharedDisk {
   readonly #shares = new Map<Tenant, Share>();
   #debts = new Map<Tenant, number>();
-  /** Those whose evictions for others are under way. */
+  /** The keepers whose evictions for others are under way. */
   readonly #paying = new Set<Tenant>();
 
-  /** Begins a plan, which `done` must end. A debt is told once, so that no two plans pay it. */
+  /**
+   * Begins a keeper's plan, which `endPlan` must end. An eviction request is returned only once, so that no two plans
+   * fulfil it.
+   */
   take(tenant: Tenant): Neighbours {
     const owedBytes = this.#debts.get(tenant) ?? 0;
     if (this.#debts.delete(tenant)) this.#paying.add(tenant);
@@ -48,7 +51,10 @@ export class SharedDisk {
     return { owedBytes, spareBytes, areLacking: others.some(({ isLacking }) => isLacking) };
   }
 
-  /** Call it in the step in which the plan has measured the disk. While another keeper evicts, that measure is out of date. */
+  /**
+   * Records a plan's needs, and requests evictions from the other keepers. Call it in the step in which the plan
+   * measured the disk. While another keeper evicts, that measurement is out of date.
+   */
   ask(tenant: Tenant, share: Share): void {
     const had = this.#shares.get(tenant);
     this.#shares.set(tenant, share);
@@ -65,7 +71,7 @@ export class SharedDisk {
     for (const other of this.#debts.keys()) other.requestPlan();
   }
 
-  /** The plan's evictions have ended. */
+  /** Ends a plan after its evictions, and wakes the keepers that waited for them. */
   done(tenant: Tenant): void {
     if (this.#paying.delete(tenant)) this.#wakeLacking(tenant);
   }

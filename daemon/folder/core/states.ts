@@ -20,7 +20,7 @@ export type RowState =
   | 'queued'
   | 'queued-large'
   | 'fetching'
-  /** It is to leave this disk, and other daemons are being asked to confirm their copies. */
+  /** The entry is to be evicted, once other daemons have confirmed their copies. */
   | 'leaving'
   /**
    * Reconciled again after the scanner (`unsettled`) or any other row has made progress. `unsettled` rows include those that wait for the
@@ -36,7 +36,7 @@ export type RowState =
   | 'synced'
   | 'ignored'
   | 'unselected'
-  /** A keeper's quota has no place for it. */
+  /** The entry does not fit in a keeper's quota. */
   | 'deferred'
   | 'problem';
 
@@ -60,7 +60,7 @@ export function isLegalChange(from: RowState, to: RowState): boolean {
   );
 }
 
-/** A step is due or under way. */
+/** The states in which a step is due or under way. */
 export const UNDER_WAY: readonly RowState[] = [
   'dirty',
   'removing',
@@ -70,15 +70,15 @@ export const UNDER_WAY: readonly RowState[] = [
   'fetching',
   'leaving',
 ];
-/** Being scanned, reconciled or transferred. */
+/** The states of a row that is being scanned, reconciled or transferred. */
 export const IN_PROGRESS: readonly RowState[] = [...UNDER_WAY, 'unsettled'];
-/** What a listing shows as pending. */
+/** The states that a listing shows as pending. */
 export const PENDING: readonly RowState[] = [...IN_PROGRESS, 'waiting', 'moving'];
-/** Woken whenever another row has changed. */
+/** The states that are woken whenever another row has changed. */
 export const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
-/** Woken by a restart or a change of the policy. */
+/** The states that are woken by a restart or a change of the policy. */
 export const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
-/** A local change has not been judged yet. */
+/** The states in which a local change has not been reconciled yet. */
 export const UNJUDGED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
-/** The row may have a change to publish. */
+/** The states in which the row may have a change to publish. */
 export const UNPUBLISHED: readonly RowState[] = ['held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing'];

@@ -1,5 +1,6 @@
-// Moves files from one folder root to another, without overwriting any. Across file systems it copies, and deletes the originals only when
-// the caller says that the copies are durable and recorded. Every step can be repeated after a crash.
+// Moves files from one folder root to another, without overwriting any. Across file systems it copies, and deletes the
+// originals only when the caller confirms that the copies are durable and recorded. Every step can be repeated after a
+// crash.
 
 import * as fs from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -33,7 +34,7 @@ export class Mover {
   /** Originals, with their stamps when they were copied. */
   readonly #copied = new Map<string, Stat>();
   readonly #changedDirectories = new Set<string>();
-  /** Files that the target had already. */
+  /** Files that the target already had. */
   readonly #foundFiles = new Set<string>();
   readonly #buffers = [Buffer.allocUnsafe(CHUNK_BYTES), Buffer.allocUnsafe(CHUNK_BYTES)] as const;
   #stepCount = 0;
@@ -42,7 +43,7 @@ export class Mover {
     this.#parts = parts;
   }
 
-  /** Whether the target has an entry at this path that is not a copy of the source's. Two directories merge. */
+  /** Reports whether the target has an entry at this path that is not a copy of the source's. Two directories merge. */
   async isInTheWay(from: string, to = from): Promise<boolean> {
     const { source, target } = this.#parts;
     const ours = source.stat(from);
@@ -60,7 +61,10 @@ export class Mover {
     this.directories.push(from);
   }
 
-  /** Moves an entry with everything below it. What has a different entry in its way stays, and so does a socket that would need a copy. */
+  /**
+   * Moves an entry with everything below it. An entry whose target path has a different entry stays, and so does a
+   * socket that would need a copy.
+   */
   async move(from: string, to: string): Promise<void> {
     const { source, target, signal } = this.#parts;
     if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
@@ -89,7 +93,10 @@ export class Mover {
     this.#changedDirectories.clear();
   }
 
-  /** An original that was written to since it was copied stays. Deleting one name of a hard link changes the ctime of the others. */
+  /**
+   * Deletes the originals of the copied files. An original that was written to since it was copied stays. Deleting one
+   * name of a hard link changes the ctime of the others.
+   */
   async deleteCopied(): Promise<void> {
     const { source, signal } = this.#parts;
     for (const [path, before] of this.#copied) {
@@ -101,7 +108,7 @@ export class Mover {
     }
   }
 
-  /** @returns false if the two are on different file systems. */
+  /** Renames an entry into the target. @returns false if source and target are on different file systems. */
   #rename(from: string, to: string): boolean {
     try {
       fs.renameSync(this.#parts.source.locate(from), this.#parts.target.locate(to));
@@ -152,7 +159,7 @@ export class Mover {
   }
 }
 
-/** A new file is private until it gets the mode of its original. */
+/** Runs `use` with an open file. A new file is private until it gets the mode of its original. */
 async function withFile<T>(path: string, flags: number | string, use: (fd: number) => Promise<T>): Promise<T> {
   const fd = fs.openSync(path, flags, 0o600);
   try {
@@ -162,7 +169,9 @@ async function withFile<T>(path: string, flags: number | string, use: (fd: numbe
   }
 }
 
-/** Each chunk is valid until the next one is read. All but the last fill the buffer. */
+/**
+ * Yields a file's bytes in chunks. Each chunk is valid until the next one is read. All but the last fill the buffer.
+ */
 async function* chunksOf(fd: number, buffer: Buffer, signal: AbortSignal): AsyncGenerator<Buffer> {
   for (let filled = 0; ; ) {
     signal.throwIfAborted();

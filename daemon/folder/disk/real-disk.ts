@@ -50,7 +50,7 @@ import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ign
 import type { Watcher } from './watcher.ts';
 
 const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
-/** A FIFO in a file's place must not block the daemon. */
+/** Open flags that follow no symlink, and keep a FIFO in a file's place from blocking the daemon. */
 const SAFELY = O_NOFOLLOW | O_NONBLOCK;
 const fsync = promisify(fs.fsync);
 const read = promisify(fs.read);
@@ -64,7 +64,7 @@ const WRITERS_AGE_MS_MAX = 1_000;
 /** S_ISGID: new files in such a directory get its group. */
 const SET_GROUP_ID = 0o2000n;
 const NO_HARD_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR', 'EACCES', 'EINVAL']);
-/** The path has gone, or the disk has nothing to flush there. */
+/** Errors that mean the path has gone, or the disk has nothing to flush there. */
 const NOT_FLUSHABLE = new Set([
   'ENOENT',
   'ENOTDIR',
@@ -78,23 +78,28 @@ const NOT_FLUSHABLE = new Set([
   'ENXIO',
 ]);
 
-/** A folder in the mode `send` has no marker that proves its root. */
+/** Identifies a folder's root. A folder in the mode `send` has no marker that proves its root. */
 type RootIdentity = DirectoryIdentity & { readonly mode?: Mode };
 
 interface Handles {
   readonly fd: number;
-  /** Two, so that a step can name its source and its target, and alternating between them opens nothing twice. */
+  /**
+   * There are two descents, so that a step can name its source and its target, and alternating between them opens
+   * nothing twice.
+   */
   readonly first: Descent;
   readonly second: Descent;
   mounts: Set<string> | null;
-  /** By directory, what `modeOfNewFileIn` said. */
+  /** Caches `modeOfNewFileIn` by directory. */
   readonly newModes: Map<string, number | null>;
 }
 
 export class RealDisk implements Disk {
   /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
   #isLocal = false;
-  /** syncfs(2) reports a failure once and names no file, so afterwards only each file's own flush tells. */
+  /**
+   * syncfs(2) has failed. It reports a failure once and names no file, so afterwards each file is flushed separately.
+   */
   #hasFailedWhole = false;
   mayRenumber = false;
   otherSync: string | null = null;
@@ -102,7 +107,7 @@ export class RealDisk implements Disk {
   hasMounts = false;
   readonly #identity: () => RootIdentity;
   readonly #watcher: Watcher;
-  /** Files are opened only when their turn comes: thousands may wait. */
+  /** The hashing queue. A file is opened only when its task starts, since thousands may wait. */
   readonly #hashing: fastq.queueAsPromised<() => Promise<Uint8Array>, Uint8Array>;
   readonly #hasher: FileHasher;
   #root: { readonly path: string; readonly inode: bigint; readonly device: bigint } | null = null;
@@ -116,7 +121,7 @@ export class RealDisk implements Disk {
     this.#hashing = fastq.promise((work: () => Promise<Uint8Array>) => work(), 2);
   }
 
-  /** Absolute, without symlinks. */
+  /** The root's absolute path, without symlinks. */
   get root(): string {
     return this.#root?.path ?? this.#identity().path;
   }
@@ -165,7 +170,10 @@ export class RealDisk implements Disk {
     fs.closeSync(fd);
   }
 
-  /** What functions of node:fs take for a path. It is valid until the next call or the end of this turn of the event loop. */
+  /**
+   * Returns the argument by which node:fs reaches a path. It is valid until the next call or the end of this turn of
+   * the event loop.
+   */
   locate(path: string): string {
     return this.#at(path);
   }
@@ -476,7 +484,8 @@ export class RealDisk implements Disk {
     this.release();
     for (const outcome of outcomes) {
       if (outcome.status === 'fulfilled' || NOT_FLUSHABLE.has(errnoOf(outcome.reason))) continue;
-      // Like one that is busy, a user's file that cannot be opened must not stop every checkpoint. A cloud's placeholder has nothing to flush.
+      // Like a busy file, a user's file that cannot be opened must not stop every checkpoint. A cloud's placeholder has
+      // nothing to flush.
       const isUnopened = listener && isUnknownError(outcome.reason) && !isFailedFlush(outcome.reason);
       if (!isUnopened) throw outcome.reason;
     }
@@ -516,7 +525,7 @@ export class RealDisk implements Disk {
     try {
       fd = root && fs.openSync(root.path, AS_PLACE | O_NOFOLLOW);
     } catch {
-      // `open` tells why.
+      // `open` reports the cause.
     }
     const stats = fd === null ? null : fs.fstatSync(fd, { bigint: true });
     if (fd === null || stats?.ino !== root!.inode || stats.dev !== root!.device) {
@@ -525,12 +534,15 @@ export class RealDisk implements Disk {
     }
     const at = rootOf(fd, root!.path);
     this.#handles = { fd, first: new Descent(at), second: new Descent(at), mounts: null, newModes: new Map() };
-    // Whoever called may not release before it waits.
+    // The caller might not release the handles before it awaits.
     setImmediate(() => this.release());
     return this.#handles;
   }
 
-  /** A rename may have moved a directory that a descent holds open. One into the archive has left the descent at its source's parent. */
+  /**
+   * Closes the open directories, since a rename may have moved one. A rename into the archive needs no call: it leaves
+   * the descent at its source's parent.
+   */
   #leaveDirectories(): void {
     this.#handles?.first.close();
   }
@@ -570,7 +582,10 @@ export class RealDisk implements Disk {
     return Number(stats.size);
   }
 
-  /** A file gets an ACL only when it is created, so it is copied if its directory gives another mode than the staging area does. */
+  /**
+   * Gives a staged file the default ACL of its destination. A file gets an ACL only when it is created, so it is copied
+   * if its directory gives another mode than the staging area does.
+   */
   #inheritAcl(staged: string, path: string, isUpdate: boolean): void {
     const [here, there] = [staged, path].map((one) => this.#modeOfNewFileIn(parentOf(one))) as [
       number | null,
@@ -623,7 +638,7 @@ const KINDS: Readonly<Record<number, Stat['kind']>> = {
   [fs.constants.S_IFLNK]: 'link',
 };
 
-/** @returns false if the disk cannot share blocks between these files. */
+/** Makes a copy-on-write clone of a file. @returns false if the disk cannot share blocks between these files. */
 function reflink(source: string, target: string): boolean {
   try {
     fs.copyFileSync(source, target, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE_FORCE);
@@ -661,14 +676,15 @@ function applyAttributes(fd: number, { mtimeMs, executable, mode }: Attributes):
   if (wanted !== current) ifSupported(() => fs.fchmodSync(fd, wanted));
 }
 
-/** Node takes a negative number for the present time, but a string for what it says. */
+/** Formats a time for utimes. Node reads a negative number as the current time, but takes a string literally. */
 function timeArgument(seconds: number): string {
   return String(seconds);
 }
 
 /**
- * Only root may give a file away, and a user only to a group of their own. A file that has to stay in another group gives that group no
- * more rights than everybody has. @param uid -1: unchanged.
+ * Sets a file's owner and group as far as permitted. Only root may give a file away, and a user only to a group of
+ * their own. A file that has to stay in another group gives that group no more rights than everybody has.
+ * @param uid -1: unchanged.
  */
 function takeOwner(fd: number, uid: number, gid: number): void {
   const before = fs.fstatSync(fd);
@@ -678,7 +694,7 @@ function takeOwner(fd: number, uid: number, gid: number): void {
   if (uid !== -1 && before.uid !== uid) ifSupported(() => fs.fchownSync(fd, uid, -1));
 }
 
-/** FAT has no modes, and only a file's owner may set its times. */
+/** Runs an operation and ignores its failure. FAT has no modes, and only a file's owner may set its times. */
 function ifSupported(change: () => void): void {
   try {
     change();
@@ -687,13 +703,13 @@ function ifSupported(change: () => void): void {
   }
 }
 
-/** Moves a file to another volume. The source goes only once the copy is durable. */
+/** Moves a file to another volume. The source is deleted only once the copy is durable. */
 function moveAcross(source: string, target: string): void {
   copyDurably(source, target);
   fs.unlinkSync(source);
 }
 
-/** Fails if somebody writes to either name meanwhile. */
+/** Copies a file through a flushed temporary file. Fails if another program writes to either path meanwhile. */
 function copyDurably(source: string, target: string): void {
   const directory = parentOf(target);
   const temporary = `${directory}/${TEMPORARY_PREFIX}${randomBytes(8).toString('hex')}`;

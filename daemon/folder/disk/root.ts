@@ -1,4 +1,4 @@
-// Questions about a folder's root on the real file system: what a user has named, what is inside it, and where its marker is.
+// Checks of a folder's root on the real file system: what a user has named, what is inside it, and where its marker is.
 
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 
-/** Where `typed` leads, through the user's own symlinks only. @param typed absolute. @throws MtError */
+/** Resolves `typed` to a directory, through the user's own symlinks only. @param typed absolute. @throws MtError */
 export async function requireDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
     const directory = await DirectoryHandle.named(typed);
@@ -33,11 +33,11 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
   }
 }
 
-/** The same for a directory that receives files. It is created if only its last name is missing. */
+/** Resolves `typed` to a writable directory, which is created if only its last name is missing. */
 export async function requireWritableDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
     const parent = await DirectoryHandle.named(dirname(typed));
-    // Without directory handles, only a closed root lets directories of any mode sync below it.
+    // Without directory handles, only a root with mode 0700 lets directories of any mode sync below it.
     await mkdir(parent.at(basename(typed)), CAN_HOLD ? 0o777 : 0o700).finally(() => parent.close());
   } catch (error) {
     if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);
@@ -47,7 +47,7 @@ export async function requireWritableDirectory(typed: string): Promise<Directory
   return directory;
 }
 
-/** How many directories below the root are not ignored. */
+/** Returns how many directories below the root are not ignored. */
 export async function countSubdirectories(root: string, rules: Rules, path = ''): Promise<number> {
   let count = 0;
   for (const entry of await readdir(`${root}/${path}`, { withFileTypes: true }).catch(() => [])) {
@@ -58,30 +58,39 @@ export async function countSubdirectories(root: string, rules: Rules, path = '')
   return count;
 }
 
-/** The path of `inner` below `outer` as the disk spells it; null if it is not below. Both are absolute and without symlinks. */
+/**
+ * Returns the path of `inner` below `outer` as the disk spells it; null if it is not below. Both are absolute and
+ * without symlinks.
+ */
 export function diskPathWithin(outer: string, inner: string): string | null {
   const isBelow = inner.startsWith(outer.endsWith(sep) ? outer : outer + sep);
   return isBelow ? relative(outer, inner).replaceAll(sep, '/') : null;
 }
 
-/** The path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and without symlinks. */
+/**
+ * Returns the path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and
+ * without symlinks.
+ */
 export function pathWithin(outer: string, inner: string): string | null {
   return diskPathWithin(outer, inner)?.normalize() ?? null;
 }
 
-/** Whether a directory has the folder's marker. */
+/** Reports whether a directory has the folder's marker. */
 export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean {
   return existsSync(joinPath(path, markerPath(groupId, id)));
 }
 
-/** Whether `path` has the folder's marker and is not `other` under a second name: a symlink, a bind mount, or another mount of one share. */
+/**
+ * Reports whether `path` has the folder's marker and is not `other` under a second name: a symlink, a bind mount, or
+ * another mount of one share.
+ */
 export function hasFilesApartFrom(path: string, other: string, record: FolderRecord): boolean {
   if (path === other || !hasMarker(path, record)) return false;
   if (!hasMarker(other, record)) return true;
   const first = statSync(path, { bigint: true });
   const second = statSync(other, { bigint: true });
   if (first.dev === second.dev) return first.ino !== second.ino;
-  // Two mounts of one share have different device numbers, so only a new file can tell.
+  // Two mounts of one share have different device numbers, so only a new file reveals them.
   const probe = joinPath(PRIVATE_DIRECTORY, `${TEMPORARY_PREFIX}${randomUUID()}`);
   try {
     writeFileSync(joinPath(other, probe), '', { flag: 'wx' });

@@ -1,5 +1,5 @@
-// File system events for one folder: one inotify watch for each directory on Linux, one recursive watcher elsewhere. An event only asks for
-// a scan, so a lost event delays a change until the next safety scan and does no other harm.
+// File system events for one folder: one inotify watch for each directory on Linux, one recursive watcher elsewhere. An
+// event only requests a scan, so a lost event delays a change until the next safety scan and does no other harm.
 
 import { type FSWatcher, watch } from 'node:fs';
 import { basename, sep } from 'node:path';
@@ -11,14 +11,17 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 /** inotify queues 16,384 events for the whole process, and Node does not report an overflow. Half of that in one read counts as one. */
 const BURST_EVENTS = 8_000;
 
-/** @param isDeep everything below the path may have changed too. */
+/** Receives a file system event. @param isDeep everything below the path may have changed too. */
 export type OnEvent = (path: string, isDeep: boolean) => void;
 
-/** Stored on each FSWatcher, so that all of them share two listeners. Closures would take 2.6 MiB for 10,000 directories. */
+/**
+ * The watched directory. It is stored on each FSWatcher, so that all of them share two listeners. Closures would take
+ * 2.6 MiB for 10,000 directories.
+ */
 interface Place {
   readonly folder: Watcher;
   readonly path: string;
-  /** What an event about the directory itself carries. */
+  /** The file name in an event about the directory itself. */
   readonly ownName: string;
 }
 
@@ -38,7 +41,7 @@ export class Watcher {
     allWatchers.add(this);
   }
 
-  /** @param at what `fs.watch` takes for the directory at `path`. */
+  /** Starts watching a directory. @param at returns the argument of `fs.watch` for the directory at `path`. */
   add(path: string, at: () => string): void {
     if (HAS_RECURSIVE_WATCH && path !== '') return;
     if (path === '') this.isAtLimit = false;
@@ -56,7 +59,10 @@ export class Watcher {
     before?.close();
   }
 
-  /** The engine has just linked a file there, which queues one inotify event. Any change by a user queues another. */
+  /**
+   * Suppresses the one inotify event for a hard link that the engine has just made. Any change by a user queues another
+   * event.
+   */
   skipCreation(path: string): void {
     if (!this.#watchers.has(parentOf(path))) return;
     // The event loop reads the queue between two immediates. If the watch is of a replaced directory, no event has come by then.
@@ -72,7 +78,9 @@ export class Watcher {
     }
   }
 
-  /** Another directory has taken the root's place. A scan of everything adds the watches again. */
+  /**
+   * Drops all watches after another directory has replaced the root, and requests a full scan, which adds them again.
+   */
   onRootReplaced(): void {
     this.remove('', true);
     this.#onEvent('', true);

@@ -10,7 +10,7 @@ import { anchorPathsOf, type OwnSelection, withFreedFile, withoutDeleted } from 
 import { isStored } from '../database/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Call it before the remote tree changes. Anchors that are set already stay. */
+/** Ties the selection's paths to entry ids. Call it before the remote tree changes. Existing anchors are kept. */
 export function anchorSelection({ db, trees, record }: Workspace): void {
   db.progress.anchors ??= Object.fromEntries(
     [...anchorPathsOf(record.selection)].flatMap((path) => {
@@ -20,7 +20,10 @@ export function anchorSelection({ db, trees, record }: Workspace): void {
   );
 }
 
-/** The trackers went back in time. A freed file stays freed at its path, and at the one that it has in their earlier tree. */
+/**
+ * Anchors the freed files when the trackers were restored to an earlier state. A freed file stays freed at its path,
+ * and at its path in the restored tree.
+ */
 export function anchorOverRestore({ db: { progress }, trees, record }: Workspace): void {
   const { freed = [], awaited = [] } = record.selection;
   const added = freed.flatMap((path) => {
@@ -46,7 +49,10 @@ export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?
   }
 }
 
-/** The remote tree is complete again. A deleted entry anchors nothing: its path stays in its directory, unless it was a freed file. */
+/**
+ * Rewrites the selection from the anchors, once the remote tree is complete again. A deleted entry anchors nothing: its
+ * path stays in its directory, unless it was a freed file.
+ */
 export function followAnchors({ db, trees, record }: Workspace): void {
   const { anchors: all = {} } = db.progress;
   delete db.progress.anchors;
@@ -64,7 +70,10 @@ export function followAnchors({ db, trees, record }: Workspace): void {
   if (!isDeepStrictEqual(selection, record.selection)) db.progress.selection = selection;
 }
 
-/** Nobody may ever publish an awaited file again, so its path is selected for as long as the group has no file there. */
+/**
+ * Frees the awaited files that have returned. An awaited file might never be republished, so its path is selected while
+ * the group has no file there.
+ */
 function withAwaitedReviewed({ awaited = [], ...before }: OwnSelection, trees: TreeView): OwnSelection {
   const lost = new Set(awaited.flatMap(({ path }) => (hasContent(trees.get(path).remote) ? [] : path)));
   let selection = withoutDeleted(before, (path) => lost.has(path));

@@ -1,6 +1,6 @@
-// Sends commits so that their outcome is always known. Each commit replaces the folder's token at the trackers, and its effect on the base is
-// stored first. After a crash or a lost answer the token tells whether it was applied, so that the folder never mistakes its own change for
-// somebody else's.
+// Sends commits so that their outcome is always known. Each commit replaces the folder's token at the trackers, and its
+// effect on the base is stored first. After a crash or a lost response the token shows whether it was applied, so that
+// the folder never mistakes its own change for somebody else's.
 
 import { printable } from '../../../../codec/ids.ts';
 import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
@@ -46,7 +46,10 @@ export class Committer {
   readonly #space: Workspace;
   readonly #holdings: Holdings;
   readonly #scanner: Scanner;
-  /** One foreign token is a restored data directory. A second one means that its owner is still running. */
+  /**
+   * A foreign token was already taken over. The first means a restored data directory; a second means that the other
+   * copy is still running.
+   */
   #hasTakenOver = false;
   #syncingSinceMs: number | null = null;
 
@@ -60,7 +63,7 @@ export class Committer {
   get isReportDue(): boolean {
     const { db, clock, fullScanCount } = this.#space;
     const state = ownStateOf(this.#space);
-    // Until the scan at its start has ended, the folder may have any change from the time when its daemon was off.
+    // Until the startup scan ends, the folder may have unseen changes from while its daemon was off.
     const isBrief =
       state === 'syncing' && fullScanCount > 0 && db.progress.reported === reportKey(this.#report('up_to_date'));
     this.#syncingSinceMs = isBrief ? (this.#syncingSinceMs ?? clock.monotonicMs()) : null;
@@ -90,7 +93,10 @@ export class Committer {
     return await this.#send(batch, hasSteps);
   }
 
-  /** @param isPublishing this commit has steps, or is sent ahead of one that has. */
+  /**
+   * Stores the intent, sends one commit and records its outcome.
+   * @param isPublishing this commit has steps, or is sent ahead of one that has.
+   */
   async #send(batch: Batch, isPublishing: boolean): Promise<CommitResult> {
     const space = this.#space;
     const { db, contents, trees } = space;
@@ -104,7 +110,8 @@ export class Committer {
     for (const hash of released) put.delete(hash);
     const next = db.progress.token + 2 * space.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
-    // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
+    // A backup from before this commit must not be mistaken for the state after it. Advancing the marker also proves
+    // the root once more.
     if (batch.effects.length > 0) trees.isBaseChanged = true;
     await space.checkpoint();
     if (batch.steps.length > 0) this.isFeedCurrent = false;
@@ -138,7 +145,10 @@ export class Committer {
     return result;
   }
 
-  /** Finds out whether the trackers still have the last commit. Only if a read does not show that, an empty commit deals with the rest. */
+  /**
+   * Checks that the trackers still have the last commit. If a query does not confirm that, an empty commit resolves the
+   * difference.
+   */
   async checkToken(): Promise<void> {
     const { db, disk, trackers, record, ports } = this.#space;
     disk.release();
@@ -148,7 +158,10 @@ export class Committer {
     else await this.send(NO_STEPS);
   }
 
-  /** Learns the outcome of a commit that got no answer. An empty commit takes the token, so the old one can no longer arrive late. */
+  /**
+   * Determines the outcome of a commit that got no response. An empty commit replaces the token, which fences off the
+   * old commit.
+   */
   async settle(): Promise<void> {
     const { db } = this.#space;
     const { intent } = db.progress;
@@ -187,7 +200,7 @@ export class Committer {
     return result;
   }
 
-  /** The claims for one commit, whose releases all have one reason (core/copies.ts). */
+  /** Returns the claims for one commit, whose releases all have one reason (core/copies.ts). */
   #claims(limit = BATCH_ITEMS_MAX): Claims {
     const { contents, trees, db } = this.#space;
     const claims = this.#mayClaim() ? contents.claims(limit) : [];
@@ -204,7 +217,10 @@ export class Committer {
     return { held, released: gone.length > 0 ? gone : withheld, isWithheld, isGone };
   }
 
-  /** The trackers have applied these claims. Nearly all are of contents that a row has, and those are recorded together. */
+  /**
+   * Records the claims that the trackers have applied. Nearly all are for contents that a row has, and those are
+   * recorded in one statement.
+   */
   #recordClaims({ held, released, isGone }: Claims): void {
     const { contents, trees } = this.#space;
     const hashes = [...held, ...released];
@@ -219,7 +235,10 @@ export class Committer {
     }
   }
 
-  /** The trackers count these contents now. One that has lost its row or its manifest gets a claim after all. */
+  /**
+   * Records that the trackers count the newly published contents. A content that has lost its row or its manifest still
+   * gets a claim.
+   */
   #recordPut(put: ReadonlySet<string>, effects: readonly Effect[]): void {
     if (put.size === 0) return;
     const { contents, trees } = this.#space;
@@ -228,7 +247,10 @@ export class Committer {
     for (const hash of put) if (!haveManifests || !held.has(hash)) contents.claim(hash);
   }
 
-  /** What a reader or a keeper has replaced on its disk concerns no link until it publishes. */
+  /**
+   * Reports whether this folder may publish. Entries that a reader or keeper has replaced on its disk affect no public
+   * link until it publishes.
+   */
   #mayPublish(): boolean {
     const { db, record } = this.#space;
     return record.mode !== 'receive' && !db.progress.settings?.reader;
@@ -238,18 +260,24 @@ export class Committer {
     return this.#space.db.progress.isWithdrawn === true || this.#isJudged();
   }
 
-  /** Nothing is released while a row that may have the content is still to be scanned, judged or published. */
+  /**
+   * Reports whether every row is scanned, reconciled and published. Until then nothing is released, since any row may
+   * have the content.
+   */
   #isJudged(): boolean {
     const { trees, db } = this.#space;
     return db.progress.firstScan === null && !UNJUDGED.some((state) => trees.has(state));
   }
 
-  /** A folder that has failed knows nothing new about its files. */
+  /** Reports whether claims may be sent. A failed folder has no current knowledge of its files. */
   #mayClaim(): boolean {
     return !this.#space.isDetached || this.#space.db.progress.isWithdrawn === true;
   }
 
-  /** Tokens rise, so a lower one is an earlier one of this folder: the trackers went back in time. */
+  /**
+   * Adopts the token that the trackers have. Tokens only increase, so a lower one means that the trackers were restored
+   * to an earlier state.
+   */
   #takeOver(token: number): void {
     const { progress } = this.#space.db;
     // Token 0 follows a new epoch, in which any token is ours from before the backup.
@@ -267,7 +295,8 @@ export class Committer {
 
   #apply(effects: readonly Effect[], revision: number): void {
     const { trees, db } = this.#space;
-    // Entries that this commit has replaced must not pass for changes of others that were never pulled. The feed brings the new ones.
+    // Entries that this commit has replaced must not be mistaken for changes of others that were never pulled. The feed
+    // brings the new ones.
     const isFeedOlder = db.progress.revision < revision;
     if (isFeedOlder && effects.length > 0) anchorSelection(this.#space);
     for (const effect of effects) {
@@ -292,7 +321,7 @@ export class Committer {
     }
     for (const { path, local } of effects.flatMap(({ parents = [] }) => parents)) {
       const base = { local, remote: { ...assumedRemote(local), began: revision } };
-      // The base of a directory that the group had removed would make this one pass for another member's.
+      // The base of a directory that the group had removed would make this one look like another member's.
       const { base: before, marks } = trees.get(path);
       if (!before) trees.update(path, { base, state: 'dirty' });
       else if (before.local.kind === 'directory')
@@ -300,12 +329,15 @@ export class Committer {
     }
   }
 
-  /** Whether this folder, or anything else in the daemon, has the content. */
+  /** Reports whether this folder, or anything else in the daemon, has the content. */
   #holds(hash: string): boolean {
     return this.#holdings.counts(hash) || this.#space.ports.isHeldElsewhere(hash);
   }
 
-  /** The folder has a content whose manifest was deleted, so it cannot be served. Without its stamp, the next scan hashes a file again. */
+  /**
+   * Schedules the rehashing of a content whose manifest was deleted, and which therefore cannot be served. Clearing the
+   * stamp makes the next scan hash the file.
+   */
   #rehash(hash: string): void {
     const { trees } = this.#space;
     const rows = trees.holding(hash).flatMap((held) => [held, ...this.#holdings.renamedFrom(held)]);

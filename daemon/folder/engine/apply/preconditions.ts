@@ -23,26 +23,30 @@ export class Preconditions {
     this.#space = space;
   }
 
-  /** After a pause, or a step that renamed a directory. */
+  /** Clears the cached checks. Call it after a pause, or a step that renamed a directory. */
   reset(): void {
     this.#checked.clear();
     this.#missing = null;
     this.#listings.clear();
   }
 
-  /** The engine has removed an empty directory or a bundle, so no other checked directory is affected. */
+  /** Invalidates the checks of a removed empty directory or bundle. No other checked directory is affected. */
   onDirectoryRemoved(path: string): void {
     this.#checked.delete(path);
     this.#listings.delete(path);
   }
 
-  /** The engine has created, renamed or removed an entry of this directory. */
+  /** Invalidates a directory's listing after the engine has created, renamed or removed an entry in it. */
   onEntriesChanged(directory: string): void {
     this.#listings.delete(directory);
     this.#missing = null;
   }
 
-  /** @returns what is there; null for a row without a local entry. @throws StaleScan */
+  /**
+   * Checks that the disk still matches the row's local entry.
+   * @returns its stat; null for a row without a local entry.
+   * @throws StaleScan
+   */
   require(row: Row): Stat | null {
     const { disk } = this.#space;
     const { local, path } = row;
@@ -61,7 +65,7 @@ export class Preconditions {
     return stat;
   }
 
-  /** @returns false if an ancestor is missing, as the scan found it. */
+  /** Checks the path's ancestors. @returns false if an ancestor is missing, as the scan found it. */
   #requireAncestors(path: string): boolean {
     if (this.#checked.has(parentOf(path))) return true;
     if (this.#missing !== null && isBelow(path, this.#missing)) return false;
@@ -86,7 +90,7 @@ export class Preconditions {
     return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);
   }
 
-  /** Whether the directory has an entry that stands for exactly this path. */
+  /** Reports whether the directory has an entry that stands for exactly this path. */
   #isListed(path: string, stat: Stat | null): boolean {
     const { disk } = this.#space;
     const parent = parentOf(path);

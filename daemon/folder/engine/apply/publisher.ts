@@ -1,4 +1,4 @@
-// Collects the reconciler's steps for the group into one commit, and records the trackers' answer in the rows.
+// Collects the reconciler's steps for the group into one commit, and records the trackers' response in the rows.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError } from '../../../../codec/errors.ts';
@@ -36,13 +36,13 @@ import { adoptMove } from './rebase.ts';
 import { contentsOf, formerMembers } from './unpacking.ts';
 
 interface Queued {
-  /** The rows that wait for it; the first is the one that was reconciled. */
+  /** The rows that wait for the step; the first is the one that was reconciled. */
   readonly paths: readonly string[];
   readonly step: CommitStep;
   readonly effect: Effect | null;
   /** The ids of the directories that count as replaced if the step is applied. */
   readonly otherDirectories?: readonly number[];
-  /** It is one of the two steps that put a directory in a bundle's place. */
+  /** The step is one of the two steps that put a directory in a bundle's place. */
   readonly endsBundle?: boolean;
 }
 
@@ -52,7 +52,7 @@ export class Publisher {
   readonly #committer: Committer;
   #queue: Queued[] = [];
   #bytes = 0;
-  /** No further step may be decided before this commit is answered. */
+  /** No further step may be decided before this commit has a response. */
   isFull = false;
 
   constructor(space: Workspace, preconditions: Preconditions, committer: Committer) {
@@ -147,7 +147,7 @@ export class Publisher {
         const publisher = !remote && isLostCopy(row) && row.marks.lost!.publisher;
         const credit = publisher && publisher !== this.#space.userId && { publisher };
         const fallback = remote && row.marks.fallbackFor === remote.content && ({ fallback: true } as const);
-        // The feed does not say whether a missing entry was deleted, was renamed, or has left with its last holder.
+        // The feed does not show whether a missing entry was deleted, was renamed, or has left with its last holder.
         const edited = isEditOfMissing(row) && { edited: hashBytesOf(row.base!.local.content) };
         const origin = { ...credit, ...(formerOf(row) ?? edited), ...fallback };
         return {
@@ -191,7 +191,10 @@ export class Publisher {
     }
   }
 
-  /** The ancestors that the group lacks, and that have no step of their own. Without a base, one that the user removes would be fetched. */
+  /**
+   * Returns the ancestors that the group lacks, and that have no step of their own. Without a base, one that the user
+   * removes would be fetched.
+   */
   #createdParents(path: string): Pick<Effect, 'parents'> | null {
     const created = ancestorsOf(path, this.#space.trees).filter(
       ({ remote, state }) => !remote && state !== 'publishing',
@@ -199,7 +202,10 @@ export class Publisher {
     return created.length > 0 ? { parents: created.map((above) => ({ path: above.path, local: above.local! })) } : null;
   }
 
-  /** Without it, a new entry would bring back the old name of a directory that somebody has just moved. Older trackers know no such field. */
+  /**
+   * Returns the expected revision of a new entry's parent. Without it, the entry would bring back the old name of a
+   * directory that was just moved. Older trackers lack the field.
+   */
   #expectedParent(path: string): { parent: number } | null {
     const { trees, db } = this.#space;
     const { remote } = trees.get(parentOf(path));
@@ -209,7 +215,8 @@ export class Publisher {
   #manifestOf({ path, local }: Row): Uint8Array<ArrayBuffer> {
     const content = this.#space.contents.get(local!.content);
     if (content) return content.manifest as Uint8Array<ArrayBuffer>;
-    // It was collected with another file of the same content. Without a stamp a file is hashed again, and a bundle is a directory.
+    // The manifest was collected with another file of the same content. Without a stamp a file is hashed again, and a
+    // bundle is a directory.
     this.#space.trees.update(path, {
       local: { ...local!, ctime: '', ...(local!.kind === 'bundle' && { mtime: '' }) },
       base: withoutStamp(this.#space.trees.get(path)),
@@ -246,7 +253,10 @@ export class Publisher {
   }
 }
 
-/** The refusals up to that of an unpacking. The steps for its files were judged as if the bundle had gone, and wait for it instead. */
+/**
+ * Returns the refusals up to that of an unpacking. The steps for its files were checked as if the bundle had gone, and
+ * wait for it instead.
+ */
 function decisive(queue: readonly Queued[], refusals: readonly Refusal[]): readonly Refusal[] {
   const last = refusals.findIndex(({ step }) => queue[step]?.endsBundle);
   return last < 0 ? refusals : refusals.slice(0, last + 1);
@@ -256,7 +266,7 @@ function withoutStamp({ base }: Row): Row['base'] {
   return base && { ...base, local: { ...base.local, ctime: '' } };
 }
 
-/** The content that the user has edited or deleted, if the group has lost it. */
+/** Returns the content that the user has edited or deleted, if the group has lost it. */
 function formerOf(row: Row): { former: Uint8Array<ArrayBuffer> } | null {
   const { base, remote, marks } = row;
   const isBaseLost = isFallbackOf(base, remote) && base!.local.content !== remote!.content;

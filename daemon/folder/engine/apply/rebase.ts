@@ -25,32 +25,40 @@ export function adoptMove(space: Workspace, from: string, to: string): void {
 }
 
 /**
- * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`, with their entries' marks.
+ * Moves the bases of `from` and its descendants to `to`, with their entries' marks, after a move on both the disk and
+ * the group.
  * @param clearsRemote the remote tree still has the entries at their old paths.
  */
 function rebase({ trees, record }: Workspace, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
-    // Another entry may have taken the old name while the move was unanswered.
+    // Another entry may have taken the old name while the move was unconfirmed.
     const { stopped: _stopped, unpacked: _unpacked, outdated: _outdated, ...staying } = row.marks;
     const left = { base: null, marks: staying, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
     const { path, local, marks: own } = trees.get(to + row.path.slice(from.length));
     // The base of a file that a stopped one has displaced does not bring that one's mark.
     const withheld = local && isSameFile(row.base.local, local) ? undefined : own.withheld;
     const marks = { ...own, withheld, ...entryMarks(row.marks), ...doubtOf(row) };
-    // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
+    // The scanner has already marked an entry that arrived at a deselected path. Elsewhere the selection may still
+    // follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
     trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });
   }
 }
 
-/** The group may have lost the base's file. Without these marks, that would pass for a member's deletion or edit at the new path. */
+/**
+ * Returns the marks to carry along if the group may have lost the base's file. Without them, the loss would look like a
+ * member's deletion or edit at the new path.
+ */
 function doubtOf({ base, remote, marks: { unverified, listedAtMs, wasMissing } }: Row): Marks | undefined {
   const mayBeLost = unverified && base!.local.kind === 'file' && !isSame(remote, base!.local);
   return mayBeLost ? { unverified, listedAtMs, wasMissing } : undefined;
 }
 
-/** The trackers have applied this folder's move. @param isFeedOlder the remote tree does not show it yet. */
+/**
+ * Updates the rows after the trackers have applied this folder's move.
+ * @param isFeedOlder the remote tree does not show it yet.
+ */
 export function recordMove(space: Workspace, move: DirectoryMove, isFeedOlder: boolean): void {
   const { db, trees } = space;
   const { from, to, revision } = move;
@@ -61,7 +69,7 @@ export function recordMove(space: Workspace, move: DirectoryMove, isFeedOlder: b
   rebase(space, from, to, isFeedOlder);
 }
 
-/** After the group's move of a directory, whose plain rows have followed. */
+/** Moves the remaining remote entries after the group's move of a directory. Its plain rows have already moved. */
 export function moveRemoteBelow(space: Workspace, { from, to, revision }: DirectoryMove): void {
   for (const { path, remote } of space.trees.irregularBelow(from)) {
     if (!remote) continue;
@@ -71,7 +79,7 @@ export function moveRemoteBelow(space: Workspace, { from, to, revision }: Direct
 }
 
 /**
- * After a rename on the disk. The caller has a directory scanned at `to`.
+ * Moves a subtree's local entries after a rename on the disk. For a directory, the caller requests a scan at `to`.
  * @param keepsBase false for a conflict copy, which is new to the group.
  */
 export function moveLocal({ trees, policy, record }: Workspace, from: string, to: string, keepsBase: boolean): void {
@@ -87,7 +95,7 @@ function moveRow(trees: Trees, row: Row, from: string, to: string, keepsBase: bo
   // A deletion below a conflict copy is still to be published at its old path.
   if (!local && !base) return;
   const spelling = path === from ? undefined : marks.spelling;
-  // A content or attributes that a crashed run has installed must not pass for the user's at the new path.
+  // A content or attributes that a crashed run has installed must not be mistaken for the user's at the new path.
   const isInstalled =
     keepsBase && !isIdentical(local, base?.local ?? null) && marks.incoming?.some((one) => isSame(one, local));
   const incoming = isInstalled ? marks.incoming : undefined;

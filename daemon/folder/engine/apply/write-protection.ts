@@ -22,12 +22,15 @@ export class WriteProtection {
     this.#space = space;
   }
 
-  /** The engine starts afresh. */
+  /** Forgets which files were protected, for a restart of the engine. */
   reset(): void {
     this.#handled.clear();
   }
 
-  /** @param isFullyScanned the whole folder was just scanned, so a file that no row has is no longer in it. */
+  /**
+   * Brings the files' write bits in line with the group's locks.
+   * @param isFullyScanned the whole folder was just scanned, so a file that no row has is no longer in it.
+   */
   async update(isFullyScanned: boolean): Promise<void> {
     const { db, trees } = this.#space;
     const locked = this.#lockedPaths();
@@ -70,7 +73,10 @@ export class WriteProtection {
     }
   }
 
-  /** A version that has moved to the archive is writable, and need not be searched for. */
+  /**
+   * Transfers the record to the file's new version. A version that has moved to the archive is writable, and need not
+   * be searched for.
+   */
   #passToSuccessor(path: string, file: ProtectedFile): void {
     const { db, trees } = this.#space;
     const stat = this.#stat(path);
@@ -89,7 +95,7 @@ export class WriteProtection {
     return new Set(locks.filter(({ holder }) => holder !== userId).map(({ path }) => path));
   }
 
-  /** Gives the write bits back wherever the file is not locked now. @returns what must still be remembered. */
+  /** Restores the write bits wherever the file is not locked now. @returns what must still be remembered. */
   async #follow(
     file: ProtectedFile,
     locked: ReadonlySet<string>,
@@ -116,7 +122,11 @@ export class WriteProtection {
     return stays ? [...moved, { ...file, inode: stat.inode, birth: stat.birth }] : moved;
   }
 
-  /** @param maySearch every row may be read. @returns whether the file has its write bits back; null if no row has it. */
+  /**
+   * Restores the write bits of a renamed file.
+   * @param maySearch every row may be read.
+   * @returns whether the file has its write bits back; null if no row has it.
+   */
   #restoreRenamed(file: ProtectedFile, maySearch: boolean): boolean | null {
     const { trees, disk } = this.#space;
     const field = disk.mayRenumber && file.birth && file.birth !== NO_BIRTH ? 'birth' : 'inode';
@@ -130,7 +140,11 @@ export class WriteProtection {
     return paths.map((path) => this.#restore(path, file)).every(Boolean);
   }
 
-  /** The row of an ignored name has no inode, and most entries below one have no row. @returns false if it has to be tried again. */
+  /**
+   * Searches the ignored entries for the file, and restores its write bits. The row of an ignored name has no inode,
+   * and most entries below one have no row.
+   * @returns false if it has to be tried again.
+   */
   async #restoreIgnored(file: ProtectedFile): Promise<boolean> {
     const { trees, clock } = this.#space;
     const ignored = trees.inState('ignored', Number.MAX_SAFE_INTEGER).map(({ path }) => path);
@@ -146,7 +160,7 @@ export class WriteProtection {
     return true;
   }
 
-  /** None unless the path is a directory that can be read. */
+  /** Lists a directory. Returns no names unless the path is a readable directory. */
   #namesIn(path: string): string[] {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(path);
@@ -166,7 +180,7 @@ export class WriteProtection {
     if (isRecorded && (stat.mode & WRITE_BITS) !== 0) this.#setMode(path, stat, stat.mode & ~WRITE_BITS);
   }
 
-  /** @returns false if it has to be tried again. */
+  /** Restores a file's write bits. @returns false if it has to be tried again. */
   #restore(path: string, { bits }: ProtectedFile): boolean {
     const stat = this.#stat(path);
     if (!stat) return stat === null;
@@ -174,7 +188,10 @@ export class WriteProtection {
     return (stat.mode & WRITE_BITS) !== 0 || this.#setMode(path, stat, stat.mode | bits);
   }
 
-  /** A new mode changes the ctime. The row takes the new stamp, so that the file is not read again. */
+  /**
+   * Changes a file's mode. A new mode changes the ctime. The row takes the new stamp, so that the file is not read
+   * again.
+   */
   #setMode(path: string, before: Stat, mode: number): boolean {
     const { disk, trees } = this.#space;
     try {
@@ -194,14 +211,14 @@ export class WriteProtection {
     return true;
   }
 
-  /** null: no file is there. undefined: the disk does not tell. */
+  /** Stats a file. @returns null if no file is there; undefined after a disk error. */
   #stat(path: string): Stat | null | undefined {
     const { disk } = this.#space;
     try {
       const diskPath = this.#space.diskPath(path);
       const stat = disk.stat(diskPath);
       if (stat?.kind !== 'file') return null;
-      // On a disk that ignores case, another file may answer to the name.
+      // On a disk that ignores case, another file may be found under the name.
       const directory = parentOf(diskPath);
       const name = lastName(diskPath);
       return !needsListing(disk, directory, name) || disk.list(directory).includes(name) ? stat : null;

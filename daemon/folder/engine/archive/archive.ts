@@ -23,7 +23,7 @@ import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 const NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
-/** For a file of which a crash or an earlier installation left no row. */
+/** The path recorded for a file that a crash or an earlier installation left without a row. */
 const UNKNOWN_PATH = 'recovered file';
 const VERIFIED_AT_ONCE = 1_000;
 /** Returned files that are still polled, because events of a writer's old handle name the old place. */
@@ -32,13 +32,16 @@ const POLLED_MAX = 100;
 export class Archive {
   /** Paths in the folder to which archived files have returned. */
   readonly returned = new LRUCache<string, true>({ max: POLLED_MAX });
-  /** Rises with every archived file. */
+  /** Incremented for every archived file. */
   addedCount = 0;
-  /** What was archived since the last collection, and how many files that had found. `hasOdd`: one that the trackers may not know. */
+  /**
+   * What was archived since the last collection, and how many files that collection found. `hasOdd`: the trackers may
+   * not know one of the new files.
+   */
   growth = { foundCount: 0, count: 0, bytes: 0, hasOdd: false };
-  /** Rises whenever an evicted file has been verified. */
+  /** Incremented whenever an evicted file has been verified. */
   evictedCount = 0;
-  /** Likewise for a recovered file. */
+  /** Incremented whenever a recovered file has been verified. */
   recoveredCount = 0;
   readonly #space: Workspace;
   readonly #hasher: Hasher;
@@ -56,7 +59,11 @@ export class Archive {
     return join(this.#space.archiveDirectory, name);
   }
 
-  /** `take` copies a file that has other names. An eviction asks first, since each failed attempt is two log entries. @throws MtError */
+  /**
+   * Checks that there is space for the copy that `take` makes of a hard-linked file. An eviction checks first, since
+   * each failed attempt costs two log entries.
+   * @throws MtError
+   */
   requireRoom(stat: Stat | null): void {
     if (hasOtherNames(stat) && this.#space.disk.space().freeBytes < stat!.size)
       throw new MtError(
@@ -66,7 +73,7 @@ export class Archive {
       );
   }
 
-  /** Moves the row's file or bundle into the archive. @param stat of it, taken just now. */
+  /** Moves the row's file or bundle into the archive. @param stat of the entry, taken just now. */
   take(row: Row, stat: Stat | null, fate?: ArchiveFate, name = newName(row.local!)): void {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
@@ -82,7 +89,7 @@ export class Archive {
     );
   }
 
-  /** Moves entries of an archived bundle to the same places below `root`. One whose name is taken there stays. */
+  /** Moves entries of an archived bundle to the same places below `root`. An entry whose name is taken there stays. */
   moveOut(name: string, paths: readonly string[], root: string): void {
     const { disk } = this.#space;
     const ensureDirectory = (path: string): boolean => {
@@ -102,7 +109,7 @@ export class Archive {
     const { disk, stagingDirectory } = this.#space;
     const staged = join(stagingDirectory, '0');
     const name = newName({ ...NO_LOCAL, content: hash });
-    // A partial copy in the archive would pass for an edited file. The next start deletes a staged one.
+    // A partial copy in the archive would be mistaken for an edited file. The next start deletes a staged one.
     disk.removeTree(staged);
     disk.copy(join(this.diskPathOf(bundle), inner), staged);
     disk.rename(staged, this.diskPathOf({ name }));
@@ -110,7 +117,10 @@ export class Archive {
     this.#add(name, { path: join(bundle.path, inner), local, marks: {} }, bundle.fate);
   }
 
-  /** Replaces the files of an archived bundle that have other names by copies. @returns the bundle with its new stamp. */
+  /**
+   * Replaces the files of an archived bundle that have other hard links by copies.
+   * @returns the bundle with its new stamp.
+   */
   #unlinkMembers(root: string, bundle: Local): Local {
     const { disk } = this.#space;
     const linkedIn = (path: string): string[] => {
@@ -159,7 +169,7 @@ export class Archive {
     this.#space.contents.claim(local.content);
   }
 
-  /** As `adopt`, for a file that was hashed just now and that no other program knows. @returns its name in the archive. */
+  /** Adds a staged file that was hashed just now and that no other program knows. @returns its name in the archive. */
   adoptHashed(staged: string, path: string, hash: string): string {
     const { disk, archived } = this.#space;
     const name = newName({ ...NO_LOCAL, content: hash });
@@ -189,11 +199,14 @@ export class Archive {
     return changed.length === 0;
   }
 
-  /** Takes up the files that a crash or an earlier installation left without a row, and the rows that it left without a file. */
+  /**
+   * Recovers the files that a crash or an earlier installation left without a row, and the rows that it left without a
+   * file.
+   */
   sweep(): void {
     const { disk, archived, archiveDirectory, trees, db } = this.#space;
     const { evicting = {} } = db.progress;
-    // An archived file has lost the protection of its directory. Earlier releases left the archive open.
+    // An archived file has lost the protection of its directory. Earlier releases left the archive readable by others.
     disk.makePrivate(archiveDirectory);
     const names = new Set(disk.list(archiveDirectory));
     for (const page of archived.pages(1_000)) this.check(page.filter(({ name }) => !names.has(name)));
@@ -203,14 +216,17 @@ export class Archive {
       const evicted = name in evicting ? trees.get(evicting[name]!) : null;
       if (evicted?.base?.local.content === hash) {
         this.#add(name, { ...evicted, local: evicted.base.local }, 'evicted');
-        // The absence of the file is no deletion, and another file at its path is no edit.
+        // The file's absence is not a deletion, and another file at its path is not an edit.
         trees.update(evicted.path, { base: null, state: 'dirty' });
       } else this.#sweepLeftover(name, hash);
     }
     delete db.progress.evicting;
   }
 
-  /** A file that the disk refuses stays for the next start. A bundle cannot wait, because its missing files would pass for deletions. */
+  /**
+   * Recovers one archived file that has no row. A file that the disk refuses stays for the next start. A bundle cannot
+   * wait, because its missing files would be mistaken for deletions.
+   */
   #sweepLeftover(name: string, hash: string): void {
     const { disk, trees } = this.#space;
     try {
@@ -239,7 +255,10 @@ export class Archive {
     this.#add(name, { path: rows[0]?.path ?? UNKNOWN_PATH, local, marks: {} }, 'unreceived');
   }
 
-  /** A crash may have left a user's ignored files in an archived bundle. @returns whether all of it has returned to its vacant path. */
+  /**
+   * Moves back the user's ignored files that a crash left in an archived bundle.
+   * @returns whether the whole bundle has returned to its vacant path.
+   */
   #rescueExtras(name: string, { path, base }: Row): boolean {
     const space = this.#space;
     const archived = this.diskPathOf({ name });
@@ -258,7 +277,10 @@ export class Archive {
     return isVacant;
   }
 
-  /** Another link alone proves nothing: a backup program may have made it. */
+  /**
+   * Reports whether an archived file is also in the folder. Another hard link alone proves nothing: a backup program
+   * may have made it.
+   */
   #isAlsoVisible({ inode, linkCount }: Stat): boolean {
     const { trees, disk } = this.#space;
     const isAt = ({ path }: Row): boolean => disk.stat(this.#space.diskPath(path))?.inode === inode;
@@ -291,7 +313,10 @@ export class Archive {
     return hasStamp(disk.stat(diskPath), file.local);
   }
 
-  /** @returns false if the file stays unverified for now. */
+  /**
+   * Hashes one archived file, and returns it to the folder if it has changed.
+   * @returns false if the file stays unverified for now.
+   */
   verifyOne(file: Archived): boolean {
     const { disk, archived, contents } = this.#space;
     try {
@@ -327,7 +352,10 @@ export class Archive {
     }
   }
 
-  /** Unless it is deleted at once, it counts as a copy again, and the next collection asks for new proof. */
+  /**
+   * Claims a verified evicted file. Unless it is deleted at once, it counts as a copy again, and the next collection
+   * requests new proof.
+   */
   #onEvictedVerified(hash: string): void {
     this.#space.contents.claim(hash);
     this.evictedCount++;
@@ -353,17 +381,20 @@ export class Archive {
   }
 }
 
-/** Whether the file was found in the archive, and its path is not known. */
+/** Reports whether the file was found in the archive, and its path is not known. */
 export function isRecovered({ path }: Archived): boolean {
   return path === UNKNOWN_PATH;
 }
 
-/** Such a file is archived as a copy, or an edit under its other name would change the archived version. */
+/**
+ * Reports whether a file has other hard links. Such a file is archived as a copy, or an edit under its other name would
+ * change the archived version.
+ */
 function hasOtherNames(stat: Stat | null): boolean {
   return stat?.kind === 'file' && stat.linkCount > 1;
 }
 
-/** A conflict name that neither the disk nor the group has. */
+/** Returns a conflict name that neither the disk nor the group has. */
 export function freeConflictName(space: Workspace, path: string, userId?: string): string {
   return conflictName(path, space.conflictAuthor(userId), (candidate) => {
     const { base, local, remote } = space.trees.get(candidate);
@@ -372,6 +403,6 @@ export function freeConflictName(space: Workspace, path: string, userId?: string
 }
 
 export function newName({ content }: Local): string {
-  // Unlike `randomBytes`, this draws from a buffer.
+  // Unlike `randomBytes`, this uses buffered entropy.
   return `${content}-${randomUUID().slice(0, 8)}`;
 }

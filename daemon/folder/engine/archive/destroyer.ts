@@ -16,12 +16,18 @@ export class Destroyer {
     this.#archive = archive;
   }
 
-  /** The reason that would hold if the file is unchanged and closed. It asks neither the disk nor anybody else. @param nowMs `clock.surelyMs()` */
+  /**
+   * Returns the reason for deletion that would hold if the file were unchanged and closed. It does no I/O.
+   * @param nowMs `clock.surelyMs()`
+   */
   wouldDestroy(file: Archived, standing: Standing, nowMs: number): DestroyReason | null {
     return destroyReason({ ...file, ...standing, handle: null }, nowMs);
   }
 
-  /** Call `space.inUse.reset` after a pause. @returns null if the file stays. */
+  /**
+   * Deletes an archived file if the retention rules give a reason. Call `space.inUse.reset` after a pause.
+   * @returns null if the file stays.
+   */
   destroy({ name }: Archived, standing: Standing): DestroyReason | null {
     const { archived, disk, inUse, clock, db } = this.#space;
     const file = archived.get(name);

@@ -12,7 +12,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 export interface Holding {
   readonly diskPath: string;
-  /** Its path in the trees; null if it is archived. */
+  /** The path in the trees; null if the file is archived. */
   readonly path: string | null;
   readonly local: Local;
 }
@@ -24,7 +24,7 @@ export class Holdings {
     this.#space = space;
   }
 
-  /** Whether the trackers should count this folder as a copy. */
+  /** Reports whether the trackers should count this folder as a copy. */
   counts(hash: string): boolean {
     return !this.#space.db.progress.isWithdrawn && this.has(hash);
   }
@@ -35,21 +35,25 @@ export class Holdings {
   }
 
   /**
-   * The files that have a content of the group under a name which cannot be published. No base may be left for such a file, as when the
-   * group has moved its entry too, and it may be the last copy. It only keeps a claim alive, so it never discloses a new content.
+   * Returns the files that have a content of the group under a name which cannot be published. No base may be left for
+   * such a file, as when the group has moved its entry too, and it may be the last copy. It only keeps a claim alive,
+   * so it never discloses a new content.
    */
   #renamed(hash: string): Row[] {
     const rows = this.#space.trees.stalledWith(hash).filter(isOfferedChange);
     return rows.length > 0 && this.#space.contents.isClaimed(hash) ? rows : [];
   }
 
-  /** The files that have a missing file's content under its new name. */
+  /** Returns the files that have a missing file's content under its new name. */
   renamedFrom(row: Row): Row[] {
     if (row.local || row.base?.local.kind !== 'file') return [];
     return successorsOf(row, this.#space.trees).filter(({ local }) => isSame(local, row.base!.local));
   }
 
-  /** The row has begun to wait. If it waits for its new name, its content may have been released while the folder was ended. */
+  /**
+   * Claims a waiting row's content again. If the row waits for its new name, the content may have been released while
+   * the folder was inactive.
+   */
   onWaiting(row: Row): void {
     const { contents, trees } = this.#space;
     if (row.local || !row.remote) return;
@@ -71,7 +75,7 @@ export class Holdings {
     contents.abandoned.clear();
   }
 
-  /** The places that had the content when they were last scanned. Unpublished contents are never among them. */
+  /** Returns the places that had the content when they were last scanned. Unpublished contents are never among them. */
   *find(hash: string): Generator<Holding> {
     const space = this.#space;
     for (const row of space.trees.holding(hash)) {
@@ -85,10 +89,10 @@ export class Holdings {
     for (const { path, local } of this.#renamed(hash)) yield { diskPath: space.diskPath(path), path, local: local! };
   }
 
-  /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
+  /** Gives fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
   confirm(copies: readonly Claim[]): boolean[] {
     const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
-    // The user may delete the files of a watch or an ended folder without telling the group.
+    // The user may delete the files of a watch or an inactive folder without notifying the group.
     if (!record.isActive || record.mode === 'send') return [];
     try {
       disk.release();
@@ -102,7 +106,10 @@ export class Holdings {
     );
   }
 
-  /** An ignored file is none, since its user may change it without publishing anything. */
+  /**
+   * Returns the files that can prove a copy. An ignored file cannot, since its user may change it without publishing
+   * anything.
+   */
   #witnesses(hash: string, path: string | null): Pick<Holding, 'diskPath' | 'local'>[] {
     const space = this.#space;
     const rows = path === null ? space.trees.holding(hash) : [space.trees.get(path)];
@@ -126,14 +133,14 @@ export class Holdings {
     }
   }
 
-  /** Whether the disk has this file or bundle with its stamp now. @throws NodeJS.ErrnoException */
+  /** Reports whether the disk has this file or bundle with its stamp now. @throws NodeJS.ErrnoException */
   isUnchanged(diskPath: string, local: Local): boolean {
     const { disk } = this.#space;
     if (local.kind === 'bundle') return extrasIn(this.#space, diskPath, local) !== null;
     return hasStamp(disk.stat(diskPath), local);
   }
 
-  /** The bytes of a small file that had the content. The caller verifies them. */
+  /** Returns the bytes of a small file that had the content. The caller verifies them. */
   read(hash: string): Uint8Array | null {
     const { disk } = this.#space;
     for (const { diskPath, local } of this.find(hash)) {

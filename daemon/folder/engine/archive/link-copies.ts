@@ -1,6 +1,6 @@
-// Copies of the files that a fixed link shows. A user edits a file in place, so without a copy the linked version would be gone with the
-// first edit. A copy is an ordinary archived version, and this file only remembers for which links it was made: once those have ended and
-// the folder's file still equals it, it is needless.
+// Copies of the files that a fixed link shows. A user edits a file in place, so without a copy the linked version would
+// be gone with the first edit. A copy is an ordinary archived version, and this file only remembers for which links it
+// was made: once those are expired or revoked and the folder's file still equals it, the copy is redundant.
 
 import { isMtError } from '../../../../codec/errors.ts';
 import { join } from '../../../../codec/group-path.ts';
@@ -33,7 +33,7 @@ export class LinkKeeping {
   readonly #linkId: string;
   readonly #serialized: <T>(work: () => Promise<T>) => Promise<T>;
   #leftBytes: number;
-  /** What the archive's limit leaves; null until the first batch. */
+  /** The bytes left under the archive's limit; null until the first batch. */
   #roomBytes: number | null = null;
 
   /** @param serialized runs work between two rounds of the engine, and makes it durable. */
@@ -48,7 +48,10 @@ export class LinkKeeping {
     this.#serialized = serialized;
   }
 
-  /** @returns those of the contents that the archive has now. A folder that has failed keeps none. */
+  /**
+   * Copies these contents to the archive.
+   * @returns those of the contents that the archive has now. A folder that has failed keeps none.
+   */
   keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
     return this.#serialized(() => this.#keep([...new Set(hashes)])).catch(() => new Set());
   }
@@ -85,7 +88,10 @@ export class LinkKeeping {
     return new Set([...found, ...staged.map(({ source }) => source)].map(({ local }) => local.content));
   }
 
-  /** A copy displaces nothing: it stays within the archive's limit and above the disk's reserve. */
+  /**
+   * Reserves space for a copy, and reports whether it fits. A copy displaces nothing: it stays within the archive's
+   * limit and above the disk's reserve.
+   */
   #fits({ kind, size }: Local): boolean {
     const { disk, db, archived } = this.#parts.space;
     const { capacityBytes, freeBytes, serverBytes = 0 } = disk.space();
@@ -100,7 +106,10 @@ export class LinkKeeping {
     return true;
   }
 
-  /** @returns the verified copy in the staging area; null if the file has changed or cannot be copied. */
+  /**
+   * Copies a file to the staging area.
+   * @returns the verified copy in the staging area; null if the file has changed or cannot be copied.
+   */
   async #stage({ diskPath, local }: Holding): Promise<string | null> {
     const { space, hasher } = this.#parts;
     const { disk, signal } = space;
@@ -123,7 +132,11 @@ export class LinkKeeping {
   }
 }
 
-/** Deletes the copies of ended links that the folder's files still equal. The others stay, as earlier versions. @throws MtError */
+/**
+ * Deletes the copies of expired or revoked links that the folder's files still equal. The others stay, as earlier
+ * versions.
+ * @throws MtError
+ */
 export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyParts): Promise<void> {
   const { trackers, trees, archived, inUse, clock } = space;
   const records = recordsOf(space);
@@ -153,7 +166,10 @@ export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCo
   records.deleteIf((_names, id) => !alive.has(id));
 }
 
-/** By link id, the names of its copies in the archive. Read anew for each use, since they are rarely needed and may be many. */
+/**
+ * Returns the archive names of each link's copies, by link id. They are read anew for each use, since they are rarely
+ * needed and may be many.
+ */
 function recordsOf({ db }: Workspace): PathRecords<string[]> {
   return new PathRecords(db, 'link');
 }

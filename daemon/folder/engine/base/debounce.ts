@@ -1,14 +1,24 @@
-// Decides when a changed or missing path has been quiet long enough to be believed. It only delays: the scan that follows decides.
+// Decides when a changed or missing path has been quiet long enough to be acted on. It only delays: the scan that
+// follows decides.
 import type { Clock } from '../../ports/clock.ts';
 import { hasStamp, type Stat } from '../../ports/disk.ts';
 
-/** Copies and downloads write at least every second. It is also FAT's time step, so a later write always changes the stamp. */
+/**
+ * How long a path must stay unchanged. Copies and downloads write at least every second. It is also FAT's time step, so
+ * a later write always changes the stamp.
+ */
 export const DEBOUNCE_MS = 2_000;
-/** Paths that changed together become due together. Not for stamps in whole seconds, which need the full debounce. */
+/**
+ * The tolerance that lets paths that changed together become due together. Stamps in whole seconds get none, since they
+ * need the full debounce.
+ */
 const GRACE_MS = 100;
 /** After this time a file that keeps changing is reported, and a deletion stops waiting for further deletions. */
 const PATIENCE_MS = 30_000;
-/** The rest that a lone edit needs. It is at least ten ticks of the kernel's clock, so a later write always changes the stamp. */
+/**
+ * The quiet time that a lone edit needs. It is at least ten ticks of the kernel's clock, so a later write always
+ * changes the stamp.
+ */
 export const LONE_MS = 100;
 /** A file that has changed for longer than this is growing. */
 const SAVE_MS_MAX = 250;
@@ -25,15 +35,18 @@ interface Pending {
   readonly stat: Stat | null;
   readonly sinceMs: number;
   readonly dueMs: number;
-  /** When it may be released if nothing else is pending. */
+  /** When the path may be released if nothing else is pending. */
   readonly loneDueMs?: number | undefined;
-  /** It was released as a lone edit. */
+  /** The path was released as a lone edit. */
   readonly isFinished?: boolean;
-  /** A program is writing it, and is polled again at this time. */
+  /** When to poll again for the program that is writing the file. */
   readonly pollAtMs?: number | undefined;
 }
 
-/** A file that has waited for 30 s is `written` if a program is writing it, and otherwise `restless`. */
+/**
+ * The debounce state of a path. A file that has waited for 30 s is `written` if a program is writing it, and otherwise
+ * `restless`.
+ */
 export type Quiet = 'quiet' | 'waiting' | 'restless' | 'written';
 
 type IsUnfinished = (isOverdue: boolean) => boolean;
@@ -50,7 +63,7 @@ export class Debounce {
     this.#clock = clock;
   }
 
-  /** On the monotonic clock; it may be early. */
+  /** When the next path is due, on the monotonic clock. The value may be too early. */
   get nextDueMs(): number {
     return this.#nextDueMs;
   }
@@ -76,7 +89,10 @@ export class Debounce {
     return false;
   }
 
-  /** @param isUnfinished whether the file has to wait for its writer. */
+  /**
+   * Records a changed file's stamp, and returns its debounce state.
+   * @param isUnfinished whether the file has to wait for its writer.
+   */
   changed(path: string, stat: Stat, isUnfinished: IsUnfinished = () => false): Quiet {
     const known = this.#pending.get(path);
     const graceMs = stat.mtime.endsWith('000000000') ? 0 : GRACE_MS;
@@ -89,7 +105,7 @@ export class Debounce {
     const wallMs = this.#clock.wallMs();
     const ctimeMs = Number(stat.ctime) / 1e6;
     const mtimeMs = Number(stat.mtime) / 1e6;
-    // A time in the future says nothing, so such a file is quiet once its stamp has stayed the same.
+    // A time in the future is meaningless, so such a file is quiet once its stamp has stayed the same.
     const ageMs = Math.max(0, wallMs - Math.max(ctimeMs, mtimeMs > wallMs + DEBOUNCE_MS ? 0 : mtimeMs));
     const dueMs = nowMs + DEBOUNCE_MS - ageMs;
     const sinceMs = known?.sinceMs ?? nowMs;
@@ -99,7 +115,7 @@ export class Debounce {
     return { stat, sinceMs, dueMs, loneDueMs, pollAtMs };
   }
 
-  /** Asks about the writer of a file that is quiet, or that has been changing for a while. */
+  /** Checks for a writer of a file that is quiet, or that has been changing for a while. */
   #poll(pending: Pending, graceMs: number, isUnfinished: IsUnfinished): Pending {
     const nowMs = this.#clock.monotonicMs();
     const { sinceMs, dueMs, pollAtMs } = pending;
@@ -116,7 +132,8 @@ export class Debounce {
   }
 
   /**
-   * Ends the wait of the only changed file, if it has rested and `isFinished` agrees. Call it when every event has been scanned.
+   * Ends the wait of the only changed file, if it has been quiet for LONE_MS and `isFinished` agrees. Call it when
+   * every event has been scanned.
    * @returns its path, which is to be scanned again.
    */
   releaseLone(isFinished: (path: string, stat: Stat) => boolean): string | null {
@@ -134,7 +151,10 @@ export class Debounce {
     return isReleased ? path : null;
   }
 
-  /** Deletions wait for each other, so that `rm -r` of the whole folder reaches the marker before anything is published. */
+  /**
+   * Records a missing path, and returns its debounce state. Deletions wait for each other, so that `rm -r` of the whole
+   * folder reaches the marker before anything is published.
+   */
   missing(path: string): Quiet {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#pending.get(path);
@@ -149,7 +169,10 @@ export class Debounce {
     this.#pending.delete(path);
   }
 
-  /** The paths to scan now. One that the scan does not bring back here is asked for again a debounce later, unless it is forgotten. */
+  /**
+   * Returns the paths to scan now. A path that the scan neither reports nor forgets is returned again one debounce
+   * later.
+   */
   due(): string[] {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#nextDueMs) return [];
@@ -165,8 +188,8 @@ export class Debounce {
   }
 
   /**
-   * The only pending path, apart from files that keep changing or wait for their writers. It must follow the previous change by a debounce, so a
-   * program that writes in steps publishes at most its first step early.
+   * Returns the only pending path, apart from files that keep changing or wait for their writers. It must follow the
+   * previous change by a debounce, so a program that writes in steps publishes at most its first step early.
    */
   #lone(): [path: string, pending: Pending] | null {
     const nowMs = this.#clock.monotonicMs();

@@ -1,5 +1,6 @@
-// Gives the files of a bundle a base of their own. A bundle has one hash, so the folder hashes each of its files in the background
-// while it is unchanged. When both sides have changed the bundle, those hashes tell whose change each difference is.
+// Gives the files of a bundle a base of their own. A bundle has one hash, so the folder hashes each of its files in the
+// background while it is unchanged. When both sides have changed the bundle, those hashes show whose change each
+// difference is.
 
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
@@ -15,7 +16,7 @@ import { BundleCopies } from './copies.ts';
 export class Bundles {
   readonly copies: BundleCopies;
   readonly #space: Workspace;
-  /** By the bundle's hash. null: it is being read. */
+  /** The members that were read, by the bundle's hash. null: the bundle is being read. */
   readonly #jobs = new Map<string, Member[] | null>();
   /** By the hash of a bundle that is being read: what to call for each of its directories when that has ended. */
   readonly #waiters = new Map<string, Map<string, () => void>>();
@@ -31,7 +32,7 @@ export class Bundles {
     return this.#jobs.size > 0 || this.copies.isBusy;
   }
 
-  /** The scanner has found this bundle unchanged. */
+  /** Starts hashing the files of a bundle that the scanner has found unchanged, unless their hashes are known. */
   onSeen(diskPath: string, bundle: Local): void {
     const { record, contents, wake } = this.#space;
     const hash = bundle.content;
@@ -51,7 +52,10 @@ export class Bundles {
       });
   }
 
-  /** Whether the files of this unchanged bundle are still being hashed. If so, `onDone` is called when that has ended or failed. */
+  /**
+   * Reports whether the files of this unchanged bundle are still being hashed. If so, `onDone` is called when that has
+   * ended or failed.
+   */
   isHashing(diskPath: string, bundle: Local, onDone: () => void): boolean {
     const hash = bundle.content;
     this.collect();
@@ -61,7 +65,7 @@ export class Bundles {
     return true;
   }
 
-  /** Stores what has been read. */
+  /** Stores the members of the bundles that have been read. */
   collect(): void {
     for (const [hash, members] of this.#jobs) {
       if (!members) continue;
@@ -74,8 +78,10 @@ export class Bundles {
   }
 
   /**
-   * Without the hashes, only the trackers can tell which files the group has deleted or edited. The others count as new.
-   * @param wasAsked after a restore or a departure, the trackers have confirmed that their directory succeeds the bundle.
+   * Replaces a bundle's base with a base for each of its files. Without the files' hashes, only the trackers know which
+   * ones the group has deleted or edited. The others count as new.
+   * @param wasAsked after a restore or a member's leaving, the trackers have confirmed that their directory succeeds
+   * the bundle.
    */
   unpackBase({ path, base, local, marks: { outdated, lost } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
@@ -89,7 +95,8 @@ export class Bundles {
       if (row.marks.unpacked) trees.update(row.path, { marks: { ...row.marks, unpacked: undefined }, state: 'dirty' });
       if (row.base) continue;
       const isIgnored = policy.ignoredBy(row.path, member[1] === 'directory') !== null;
-      // The trackers know only the bundle, so their answer about it stands for its files. A file that equals a trusted base needs none.
+      // The trackers know only the bundle, so their response about it stands for its files. A file that equals a
+      // trusted base needs none.
       const isVerified =
         began === BUNDLED || outdated || (!lost && isSame(row.local, { kind: member[1], content: member[2] }));
       const marks = isVerified ? { ...row.marks, unverified: undefined } : row.marks;
@@ -108,7 +115,10 @@ export class Bundles {
     }
   }
 
-  /** Passes a bundle's mark `lost` to its directory and to each member without a base. The trackers are then asked about those. */
+  /**
+   * Passes a bundle's mark `lost` to its directory and to each member without a base. The trackers are then queried
+   * about those.
+   */
   markLost({ path, marks }: Row): void {
     const { trees, contents } = this.#space;
     const { content: bundle, publisher, above } = marks.lost!;
@@ -125,7 +135,7 @@ export class Bundles {
     contents.abandon(bundle);
   }
 
-  /** @returns null if the bundle has changed meanwhile. */
+  /** Hashes each file of a bundle. @returns null if the bundle has changed meanwhile. */
   async #read(root: string, bundle: Local): Promise<Member[] | null> {
     const space = this.#space;
     const { disk, signal } = space;

@@ -1,5 +1,5 @@
-// Compares a bundle with its directory in a folder. An ignored entry that is no part of the bundle, such as an editor's swap file, is no
-// change of it.
+// Compares a bundle with its directory in a folder. An ignored entry that is not part of the bundle, such as an
+// editor's swap file, does not change the bundle.
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isBelow, join, lastName } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
@@ -15,7 +15,7 @@ export interface Extra {
   readonly isDirectory: boolean;
 }
 
-/** Parents first. A file's content is '' until the bundle has been hashed file by file. */
+/** Returns a bundle's entries, parents first. A file's content is '' until the bundle has been hashed file by file. */
 export function membersOf({ contents }: Workspace, hash: string): Member[] {
   const members = contents.members(hash);
   const tree = members.length > 0 ? null : contents.get(hash)?.tree;
@@ -29,7 +29,7 @@ export function membersOf({ contents }: Workspace, hash: string): Member[] {
   ]);
 }
 
-/** The test for extras below `root`. In the archive there are none. */
+/** Returns a predicate for extras below `root`. In the archive there are none. */
 export function extrasTest(space: Workspace, root: string, hash: string): NonNullable<StampOptions['isLeftOut']> {
   if (isBelow(root, PRIVATE_DIRECTORY)) return () => false;
   // A folder serves its files, and continues its move, before its first round has set the policy.
@@ -43,7 +43,11 @@ export function extrasTest(space: Workspace, root: string, hash: string): NonNul
   };
 }
 
-/** @returns the extras, or null if the bundle has changed. @throws NodeJS.ErrnoException */
+/**
+ * Compares a bundle with its directory.
+ * @returns the extras, or null if the bundle has changed.
+ * @throws NodeJS.ErrnoException
+ */
 export function extrasIn(
   space: Workspace,
   root: string,
@@ -58,8 +62,9 @@ export function extrasIn(
 }
 
 /**
- * Whether an unchanged bundle that the group has unpacked, or replaced by a file, is to be taken for a directory. Its ignored files then stay where they
- * are, instead of moving to the archive with the whole. So is an unpublished one with a purged file, so that only that file waits.
+ * Reports whether an unchanged bundle that the group has unpacked, or replaced by a file, is to be treated as a
+ * directory. Its ignored files then stay where they are, instead of moving to the archive with the whole. So is an
+ * unpublished one with a purged file, so that only that file waits.
  */
 export function mustUnpack(space: Workspace, { path, base, remote, marks }: Row, extras: readonly Extra[]): boolean {
   if (!base && marks.purge?.isPart && marks.purge.waits) return true;

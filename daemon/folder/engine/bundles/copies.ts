@@ -14,7 +14,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { extrasTest } from './contents.ts';
 import { bundleEntry } from './stamp.ts';
 
-/** A size of 0 is not known. */
+/** A bundle to compare with. A size of 0 means unknown. */
 type Expected = Pick<Local, 'content' | 'size'>;
 
 interface Job {
@@ -26,7 +26,10 @@ interface Job {
 
 export class BundleCopies {
   readonly #space: Workspace;
-  /** By disk path. A result that matched no bundle stays, so that an edited directory is not read at every scan. */
+  /**
+   * The hashing jobs, by disk path. A result that matched no bundle stays, so that an edited directory is not read at
+   * every scan.
+   */
   readonly #jobs = new Map<string, Job>();
   #runningCount = 0;
 
@@ -38,7 +41,10 @@ export class BundleCopies {
     return this.#runningCount > 0;
   }
 
-  /** As `recognise`, for a directory of the folder. Where a user may edit the bundle, new stamps are an edit, unless the folder was copied. */
+  /**
+   * Compares a row's directory with the bundles that the row knows, as `recognise` does. Where a user may edit the
+   * bundle, new stamps are an edit, unless the folder was copied.
+   */
   recogniseAt({ base, remote, marks }: Row, diskPath: string, onDone: () => void): Local | 'pending' | null {
     const { policy, db } = this.#space;
     if (base && base.local.kind !== 'bundle') return null;
@@ -56,8 +62,10 @@ export class BundleCopies {
   }
 
   /**
-   * @param onDone after 'pending', it tells that the same call has the result.
-   * @returns the directory as one of these bundles, with its present stamp; null if it is none. @throws NodeJS.ErrnoException
+   * Hashes a directory to find out whether it is one of `bundles`.
+   * @param onDone called after 'pending', once the same call would return the result.
+   * @returns the directory as one of these bundles, with its present stamp; null if it is none.
+   * @throws NodeJS.ErrnoException
    */
   recognise(diskPath: string, bundles: readonly Expected[], onDone = () => {}): Local | 'pending' | null {
     const space = this.#space;
@@ -100,14 +108,17 @@ export class BundleCopies {
   }
 }
 
-/** Peers are served only from the inodes that the index names. So it is renewed for a bundle that is known to have new ones. */
+/**
+ * Rebuilds the tree index of a bundle whose inodes have changed, because peers are served only from the inodes in the
+ * index.
+ */
 export function renewIndex(space: Workspace, diskPath: string, bundle: Expected): void {
   const known = space.contents.get(bundle.content);
   const tree = known && treeIndexOf(space, diskPath, bundle);
   if (tree) storeIndex(space, diskPath, { hash: bundle.content, manifest: known.manifest }, tree);
 }
 
-/** A content has one index, and a copy in the folder outlasts one in the archive. */
+/** Stores a bundle's tree index. A content has one index, and a copy in the folder outlasts one in the archive. */
 function storeIndex(
   { contents, trees }: Workspace,
   diskPath: string,
@@ -117,7 +128,10 @@ function storeIndex(
   if (!isBelow(diskPath, PRIVATE_DIRECTORY) || trees.holding(hash).length === 0) contents.put(hash, manifest, tree);
 }
 
-/** @returns null if the directory's names or sizes rule the bundle out. */
+/**
+ * Builds the tree index that the directory would have as this bundle.
+ * @returns null if the directory's names or sizes rule the bundle out.
+ */
 function treeIndexOf(space: Workspace, root: string, { content, size }: Expected): Uint8Array | null {
   const found = new Map(statsBelow(space, root, content).map((one) => [one.path.normalize(), one]));
   if ([...found.values()].some(({ stat }) => stat.kind !== 'file' && stat.kind !== 'directory')) return null;
@@ -145,7 +159,7 @@ function entryOf(path: string, { kind, executable, size }: Stat): TreeEntry {
   return kind === 'directory' ? { path, kind, size: 0 } : { path, kind: executable ? 'executable' : 'file', size };
 }
 
-/** The entries below `root` without the bundle's extras, by their relative paths on the disk. */
+/** Returns the entries below `root` without the bundle's extras, by their relative paths on the disk. */
 function statsBelow(space: Workspace, root: string, hash: string): { path: string; stat: Stat }[] {
   const isExtra = extrasTest(space, root, hash);
   const visit = (directory: string): { path: string; stat: Stat }[] =>

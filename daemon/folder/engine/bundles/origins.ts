@@ -1,5 +1,6 @@
-// Which bundle a file's content came from. The trackers know only the bundle's hash, so a purge of it would otherwise miss the files of a
-// bundle that was edited here: they would stay in the archive, or be published one by one.
+// Tracks which bundle a file's content came from. The trackers know only the bundle's hash, so a purge of it would
+// otherwise miss the files of a bundle that was edited here: they would stay in the archive, or be published one by
+// one.
 
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { originalOf } from '../../../base/system/conflict-name.ts';
@@ -7,7 +8,7 @@ import type { Row } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** A bundle's directory has changed, so its files become entries of their own. */
+/** Records a changed bundle as the origin of its files, which become entries of their own. */
 export function noteBundleOrigins({ contents }: Workspace, bundle: string): void {
   // A bundle that is its own origin has been noted.
   if (contents.originOf(bundle) !== null) return;
@@ -15,7 +16,10 @@ export function noteBundleOrigins({ contents }: Workspace, bundle: string): void
   if (files.length > 0) contents.setOrigin([bundle, ...files], bundle);
 }
 
-/** Those of the contents that came from a purged bundle, and that the group does not know by themselves. @throws MtError */
+/**
+ * Returns those of the contents that came from a purged bundle, and that the group does not know by themselves.
+ * @throws MtError
+ */
 export async function inPurgedBundles(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
   const { contents, trackers } = space;
   const members = hashes.filter((hash) => contents.originOf(hash) !== null);
@@ -30,8 +34,9 @@ export async function inPurgedBundles(space: Workspace, hashes: readonly string[
 }
 
 /**
- * For files that may be old copies, and whose bundle this folder never had. A new one that lies where a purged bundle was may be its file.
- * That is recorded by content, so it outlasts renames, rules and modes. @throws MtError
+ * Flags possible old copies that are located where a purged bundle was, and so may be files of a bundle that this
+ * folder never had. The flag is stored by content, so it outlasts renames, rules and modes.
+ * @throws MtError
  */
 export async function suspectOldMembers({ contents, db, trackers }: Workspace, rows: readonly Row[]): Promise<void> {
   if (db.progress.purged === undefined) return;
@@ -42,13 +47,19 @@ export async function suspectOldMembers({ contents, db, trackers }: Workspace, r
   for (const [index, { hash }] of asked.entries()) if (verdicts[index]!.in_bundle) contents.suspect(hash);
 }
 
-/** A directory may become a conflict copy before all of its files were asked about. */
+/**
+ * Returns the path, and the path without its directories' conflict suffixes. A directory may become a conflict copy
+ * before all of its files were checked.
+ */
 function pathsOf(path: string): string[] {
   const original = path.replace(/[^/]+(?=\/)/g, (name) => originalOf(name) ?? name);
   return [...new Set([path, original])].filter((one) => pathProblem(one) === null);
 }
 
-/** Those of the contents that `suspectOldMembers` has recorded, and that the group does not know. @throws MtError */
+/**
+ * Returns those of the contents that `suspectOldMembers` has recorded, and that the group does not know.
+ * @throws MtError
+ */
 export function suspectedOf(space: Workspace, hashes: readonly string[]): Promise<Set<string>> {
   return unknownOf(
     space,
@@ -62,14 +73,17 @@ async function unknownOf({ trackers }: Workspace, hashes: readonly string[]): Pr
   return new Set(hashes.filter((_, index) => retired_at[index] === 0 && !pinned[index]));
 }
 
-/** Whether one of the bundle's files may have been purged, after another member unpacked the bundle. @throws MtError */
+/**
+ * Reports whether one of the bundle's files may have been purged, after another member unpacked the bundle.
+ * @throws MtError
+ */
 export async function hasPurgedMember({ contents, trackers }: Workspace, bundle: string): Promise<boolean> {
   const files = contents.members(bundle).filter(([, kind, , size]) => kind === 'file' && size > 0);
   const items = files.map(([, , hash]) => ({ path: null, hash: hashBytesOf(hash) }));
   return (await trackers.checkPurged(items, true)).some(({ purged }) => purged);
 }
 
-/** Those of the contents that came from a bundle in a snapshot. @throws MtError */
+/** Returns those of the contents that came from a bundle in a snapshot. @throws MtError */
 export async function inPinnedBundles(
   { contents, trackers }: Workspace,
   hashes: readonly string[],

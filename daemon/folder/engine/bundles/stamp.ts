@@ -6,13 +6,13 @@ import { type Local, NO_LOCAL } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 
 export interface StampOptions {
-  /** Is told of each directory, before it is read. */
+  /** Called for each directory before it is read. */
   readonly onDirectory?: ((path: string) => void) | undefined;
-  /** Whether an entry below the root is no part of the bundle. */
+  /** Whether an entry below the root is not part of the bundle. */
   readonly isLeftOut?: (path: string, isDirectory: boolean) => boolean;
 }
 
-/** The local entry of a directory that is known to have this content. */
+/** Returns the local entry of a directory that is known to have this content. */
 export function bundleEntry(
   disk: Disk,
   root: string,
@@ -24,13 +24,13 @@ export function bundleEntry(
   return { ...NO_LOCAL, kind: 'bundle', content, size, inode, birth, mtime, ctime };
 }
 
-/** The bundle with its present stamp, if nothing but the inode numbers of its files has changed. */
+/** Returns the bundle with its present stamp, if nothing but the inode numbers of its files has changed. */
 export function renumberedBundle(disk: Disk, root: string, bundle: Local): Local | null {
   const now = bundleEntry(disk, root, bundle);
   return now.ctime === bundle.ctime ? now : null;
 }
 
-/** A digest of the names and stamps below a directory. Renaming the directory does not change it. */
+/** Returns a digest of the names and stamps below a directory. Renaming the directory does not change it. */
 export function bundleStamp(disk: Disk, root: string, options: StampOptions = {}): string {
   return digestsOf(disk, root, options)[0];
 }

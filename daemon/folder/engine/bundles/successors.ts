@@ -1,14 +1,17 @@
-// Tells a directory that a member has unpacked from a bundle from one that only has a removed bundle's name. The feed shows both as a new
-// entry, so the trackers are asked when the bundle ended.
+// Distinguishes a directory unpacked from a bundle from one that only has a removed bundle's name. The feed shows both
+// as a new entry, so the trackers are queried for the time of the bundle's removal.
 import { isUnpackedOnBoth, type Row } from '../../core/entries.ts';
 import { type FolderTrackers, hashBytesOf } from '../../ports/trackers.ts';
 import { markAsFormer } from '../workspace/former-directories.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** `unknown`: the trackers have forgotten the bundle, or another path has kept it for longer. */
+/**
+ * The relation of a directory to the bundle that had its name. `unknown`: the trackers have forgotten the bundle, or
+ * another path has kept it for longer.
+ */
 type Successor = 'unpacked' | 'other' | 'unknown';
 
-/** By path, for the rows whose bundle is a directory both here and in the group. @throws MtError */
+/** Classifies, by path, the rows whose bundle is a directory both here and in the group. @throws MtError */
 export async function bundleSuccessorsOf(
   { disk, trackers }: Workspace,
   all: readonly Row[],
@@ -24,7 +27,10 @@ export async function bundleSuccessorsOf(
   return successors;
 }
 
-/** An unpacking ends the bundle and begins the directory in one commit. */
+/**
+ * Classifies a directory by its first revision: an unpacking removes the bundle and creates the directory in one
+ * commit.
+ */
 async function successorOf(trackers: FolderTrackers, began: number, endedAtMs: number | null): Promise<Successor> {
   const ended = endedAtMs && (await trackers.revisionAt(endedAtMs));
   if (!ended) return 'unknown';
@@ -32,7 +38,11 @@ async function successorOf(trackers: FolderTrackers, began: number, endedAtMs: n
   return began > (await trackers.revisionAt(endedAtMs - 1)) ? 'unpacked' : 'unknown';
 }
 
-/** Call it before the rows are reconciled. What the user has changed in a bundle must not enter a link to another directory. @throws MtError */
+/**
+ * Marks the edited bundles whose name another directory has taken, so that the user's changes do not appear in a public
+ * link to that directory. Call it before the rows are reconciled.
+ * @throws MtError
+ */
 export async function noteSucceededBundles(space: Workspace, rows: readonly Row[]): Promise<void> {
   for (const [path, successor] of await bundleSuccessorsOf(space, rows))
     if (successor !== 'unpacked') markAsFormer(space, path);

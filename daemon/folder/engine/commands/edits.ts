@@ -43,7 +43,11 @@ export class Edits {
     return this.#edit([path, to], (parts) => move(parts, path, to));
   }
 
-  /** @param source absolute. It is gone afterwards, unless the call fails. @returns the path that it got. */
+  /**
+   * Moves a file or directory into the folder.
+   * @param source an absolute path, which is removed unless the call fails.
+   * @returns the entry's path in the folder.
+   */
   async add(path: string, source: string, existing: 'refuse' | 'replace' | 'keep'): Promise<string> {
     const place = (parts: Parts): string => {
       if (existing === 'keep') return freeName(parts, path, (number) => (number === 1 ? '' : ` (${number})`));
@@ -84,7 +88,10 @@ export class Edits {
     );
   }
 
-  /** The archive takes only a hashed file, and the previous save is hashed after its debounce. */
+  /**
+   * Waits until the path is no longer unsettled. The archive takes only a hashed file, and the previous save is hashed
+   * after its debounce.
+   */
   async #untilSettled(path: string): Promise<void> {
     const { clock } = this.#parts.space;
     const deadlineMs = clock.monotonicMs() + 2 * DEBOUNCE_MS;
@@ -109,7 +116,11 @@ export class Edits {
     }
   }
 
-  /** @param path of the conflict copy. @returns where its content is now; the original's path if that was kept alone. */
+  /**
+   * Resolves a conflict by keeping the copy, the original or both.
+   * @param path of the conflict copy.
+   * @returns where its content is now; the original's path if that was kept alone.
+   */
   resolveConflict(path: string, keep: 'copy' | 'original' | 'both'): Promise<string> {
     const original = originalOf(path);
     if (original === null) throw new MtError('INVALID_ARGUMENT', `${printable(path)} is not a conflict copy`);
@@ -238,7 +249,10 @@ function fateOf({ local, base }: Row): ArchiveFate | undefined {
   return isSame(local, base?.local) ? undefined : 'unreceived';
 }
 
-/** The row of a file that the user may change, that has these bytes, and of which the group has no newer version. */
+/**
+ * Returns the row of a file that the user may change, that has these bytes, and of which the group has no newer
+ * version.
+ */
 function requireVersion(parts: Parts, path: string, sha1: string): Row {
   const { space } = parts;
   const row = space.trees.get(path);
@@ -267,7 +281,7 @@ function removeIfEmpty({ space }: Parts, path: string): void {
   }
 }
 
-/** The first free name with a suffix before its extension. */
+/** Returns the first free name with a suffix before its extension. */
 function freeName(parts: Parts, path: string, suffixOf: (number: number) => string): string {
   const [, stem, extension] = /^(.+?)((?:\.[^.]+)?)$/s.exec(lastName(path))!;
   for (let number = 1; ; number++) {
@@ -283,7 +297,7 @@ function isTaken({ space }: Parts, path: string): boolean {
   return space.disk.stat(space.diskPath(path)) !== null || (remote !== null && !isSame(remote, base?.remote));
 }
 
-/** @returns the path as the disk spells it. */
+/** Checks that an entry can be created at the path. @returns the path as the disk spells it. */
 function requireFree(parts: Parts, path: string): string {
   const parent = parentOf(path);
   if (parent !== '' && requireLocal(parts, parent).local!.kind !== 'directory') {

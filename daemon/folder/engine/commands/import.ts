@@ -1,8 +1,9 @@
-// Hands single shares over to the folder in which their files are stored, so that each file has one owner. It upgrades the syncs, watches
-// and keepers of release 0.2.0, and takes what upload_file and download_file share inside a folder.
+// Hands single shares over to the folder in which their files are stored, so that each file has one owner. It upgrades
+// the syncs, watches and keepers of release 0.2.0, and takes what upload_file and download_file share inside a folder.
 //
-// The folder's database is written first, and the registry forgets the share afterwards. No round runs between the two, so after a crash
-// the same shares are imported again. The trackers hear nothing: the same daemon still holds the same content.
+// The folder's database is written first, and the registry forgets the share afterwards. No round runs between the two,
+// so after a crash the same shares are imported again. The trackers are not notified: the same daemon still holds the
+// same content.
 
 import { lastName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hexOf } from '../../../base/system/hex.ts';
@@ -37,12 +38,12 @@ export class Importer {
     this.#loop = loop;
   }
 
-  /** A single share may wait to be imported. */
+  /** Requests an import before the next round. */
   request(): void {
     this.#isDue = true;
   }
 
-  /** Runs before each round. */
+  /** Imports the pending single shares. Runs before each round. */
   async run(): Promise<void> {
     const loop = this.#loop;
     const { space } = loop;
@@ -65,8 +66,9 @@ export class Importer {
 }
 
 /**
- * Ignored files stay single shares.
- * @returns whether shares remain that a later call can take. @throws RootChanged
+ * Imports the single shares inside the folder. Ignored files stay single shares.
+ * @returns whether shares remain that a later call can take.
+ * @throws RootChanged
  */
 async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
   const { space, shares } = parts;
@@ -86,7 +88,7 @@ async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
   return isWaiting;
 }
 
-/** Files whose share a user ended in release 0.2.0 stay unshared until they change. */
+/** Imports the files that a user stopped sharing in release 0.2.0. They stay unshared until they change. */
 function importStopped(space: Workspace, files: readonly StoppedFile[]): void {
   for (const { diskPath, size, mtime } of files) {
     if (space.trees.get(diskPath.normalize()).base) continue;
@@ -100,17 +102,17 @@ function take({ space, scanner, rules, shares }: ImportParts, single: Single): '
   const path = diskPath.normalize();
   const isArchived = space.hasMarker && parentOf(diskPath) === space.archiveDirectory;
   if (!isArchived && rules.ignoredBy(path, single.tree !== null) !== null) return 'left';
-  // The registry reports it again when the trackers have acknowledged it.
+  // The registry reports the share again when the trackers have acknowledged it.
   if ('published' in single && !single.published) return 'left';
   const local = importedEntry(single);
   if (!isArchived && path !== pathOfFileName(single.fileName)) {
-    // It was shared under another name. The folder serves it under that one too, once it has published it.
+    // The file was shared under another name. The folder serves it under that one too, once it has published it.
     if (space.record.mode === 'receive') return 'left';
     const row = space.trees.get(path);
     if (row.state === 'synced' && isSame(row.base?.local, local)) return 'taken';
     return !row.base || isSame(row.base.local, local) ? 'later' : 'left';
   }
-  // It may be an edit that the group never received, so it must not become a base.
+  // The file may be an edit that the group never received, so it must not become a base.
   if (!isArchived && 'isUnanswered' in single && single.isUnanswered) return 'taken';
   const manifest = shares.contentOf(single);
   if (!manifest) return 'later';

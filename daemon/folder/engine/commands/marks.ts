@@ -8,7 +8,7 @@ import { markOfLeftOut } from '../../core/selection.ts';
 import type { Parts } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** @returns whether the group does not have the directory. */
+/** Scans a directory for upload_file, and clears its `stopped` mark. @returns whether the group lacks the directory. */
 export function share({ space: { trees }, scanner }: Parts, path: string): boolean {
   const row = trees.get(path);
   scanner.request(path, true);
@@ -19,8 +19,9 @@ export function share({ space: { trees }, scanner }: Parts, path: string): boole
 }
 
 /**
- * Files that stayed in a deselected place because the user changed them may leave now, and those that could not leave try again. Their
- * changes are still published first. A deletion keeps its mark, without which it would pass for an eviction.
+ * Allows the eviction of files that stayed at a deselected path because the user changed them, and retries failed
+ * evictions. The changes are still published first. A deletion keeps its mark, without which it would be mistaken for
+ * an eviction.
  */
 export function letLeave({ trees }: Workspace, path: string): void {
   for (const rows of [path === '' ? [] : [trees.get(path)], trees.below(path)]) {
@@ -35,8 +36,9 @@ export function letLeave({ trees }: Workspace, path: string): void {
 }
 
 /**
- * The reconciler then fetches the group's version, and keeps the differing file as a conflict copy that stays on this computer: the cause
- * may have been a write through mmap.
+ * Marks a file whose hash has changed while its stamp has not. The reconciler then fetches the group's version, and
+ * keeps the differing file as a conflict copy that stays on this computer: the cause may have been a write through
+ * mmap.
  */
 export function markCorrupt({ space, holdings }: Parts, row: Row, manifest: Uint8Array | null): boolean {
   const { base, local, marks } = space.trees.get(row.path);

@@ -1,4 +1,4 @@
-// The table `archive`: the replaced and deleted files in a folder's private directory. Knows only SQL.
+// The table `archive`: the replaced and deleted files in a folder's private directory. It does not touch the files.
 
 import type { Statement } from 'better-sqlite3';
 import { StatementCache } from '../../../../codec/statement-cache.ts';
@@ -11,11 +11,11 @@ import { packLocal, unpackLocal } from './row-codec.ts';
 export type ArchiveFate = ArchivedFacts['fate'];
 
 export interface Archived {
-  /** In the archive directory. */
+  /** The file's name in the archive directory. */
   readonly name: string;
-  /** Where it was in the folder. */
+  /** The file's former path in the folder. */
   readonly path: string;
-  /** Its content, and its stamp in the archive. */
+  /** The file's content, and its stamp in the archive. */
   readonly local: Local;
   readonly archivedAtMs: number;
   readonly isVerified: boolean;
@@ -48,13 +48,13 @@ export class ArchiveStore {
     this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), fate);
   }
 
-  /** @param local its stamp when it was hashed. */
+  /** Marks a file as verified. @param local its stamp when it was hashed. */
   setVerified({ name }: Archived, local: Local): void {
     this.#db.begin();
     this.#setVerified.run(JSON.stringify(packLocal(local)), name);
   }
 
-  /** Records whether the trackers cannot restore it. */
+  /** Records whether the trackers cannot restore the file. */
   setOrphan({ name }: Archived, isOrphan: boolean): void {
     this.#db.begin();
     this.#setOrphan.run(isOrphan ? 1 : null, name, isOrphan ? 1 : null);
@@ -70,12 +70,15 @@ export class ArchiveStore {
     return this.#select('name = ?', name)[0];
   }
 
-  /** Files that can be served. An evicted one that is still being verified is about to be deleted. */
+  /**
+   * Returns the files with this content that can be served. An evicted one that is still being verified is about to be
+   * deleted.
+   */
   withContent(hash: string): Archived[] {
     return this.#select(`hash = ? AND (fate <> 'evicted' OR verified = 1) LIMIT 16`, hash);
   }
 
-  /** The latest files that were at a path. */
+  /** Returns the latest files that were at a path. */
   from(path: string): Archived[] {
     // Without the `+`, SQLite prepares the statement again for each path.
     return this.#select('path = +? ORDER BY rowid DESC LIMIT 8', path);
@@ -101,7 +104,7 @@ export class ArchiveStore {
     return this.#select('orphan = 1 ORDER BY path LIMIT ? + 0', limit);
   }
 
-  /** All files, a page at a time. The caller may change them between two pages. */
+  /** Yields all files, a page at a time. The caller may change them between two pages. */
   *pages(size: number): Generator<Archived[]> {
     for (let page = this.#page('', size); page.length > 0; page = this.#page(page.at(-1)!.name, size)) yield page;
   }

@@ -1,4 +1,5 @@
-// The manifests of a folder's files, and the claims: contents whose presence the trackers have yet to hear about.
+// The manifests of a folder's files, and the claims: contents whose presence or absence is yet to be reported to the
+// trackers.
 import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 
@@ -28,9 +29,9 @@ export class Contents {
   readonly #isSuspected: Statement<unknown[]>;
   /** Contents for which `claim` does nothing at present. */
   #declared: ReadonlySet<string> | null = null;
-  /** The table of claims is known to be empty. Every round asks. */
+  /** The table of claims is known to be empty. This saves a query in every round. */
   #hasNoClaim = false;
-  /** Read once, since it takes a scan of the table. */
+  /** Caches the hashes of the bundles. Read once, since it takes a scan of the table. */
   #bundles: Set<string> | null = null;
 
   constructor(db: FolderDb) {
@@ -59,7 +60,7 @@ export class Contents {
     if (tree) this.#bundles?.add(hash);
   }
 
-  /** The hashes of all bundles, and of some that were deleted. */
+  /** Returns the hashes of all bundles, and of some that were deleted. */
   bundles(): string[] {
     const query = 'SELECT lower(hex(hash)) FROM manifests WHERE tree IS NOT NULL';
     this.#bundles ??= new Set(this.#db.sql.prepare(query).pluck().all() as string[]);
@@ -82,7 +83,7 @@ export class Contents {
       .run(JSON.stringify(members), Buffer.from(hash, 'hex'));
   }
 
-  /** Parents first. Empty if they are not known. */
+  /** Returns a bundle's entries, parents first; none if they are unknown. */
   members(hash: string): Member[] {
     const text = this.#db.sql
       .prepare('SELECT members FROM manifests WHERE hash = ?')
@@ -91,7 +92,7 @@ export class Contents {
     return typeof text === 'string' ? (JSON.parse(text) as Member[]) : [];
   }
 
-  /** Records the bundle that had these contents. Like a purge, which may come at any time, that never expires. */
+  /** Records the bundle that had these contents. The record never expires, since a purge may come at any time. */
   setOrigin(hashes: readonly string[], bundle: string, onKnown: 'REPLACE' | 'IGNORE' = 'REPLACE'): void {
     this.#db.begin();
     const insert = this.#db.sql.prepare(`INSERT OR ${onKnown} INTO path_records VALUES ('origin', ?, ?)`);
@@ -126,13 +127,13 @@ export class Contents {
     return this.#isUploaded.get(Buffer.from(hash, 'hex')) === 1;
   }
 
-  /** An unpublished file no longer has this content. The trackers may have counted that file as a copy. */
+  /** Records that an unpublished file no longer has this content. The trackers may have counted that file as a copy. */
   abandon(hash: string): void {
     if (this.isClaimed(hash)) this.claim(hash);
     this.abandoned.add(hash);
   }
 
-  /** Runs changes of rows that need no claim for these contents, because the trackers have just been told of them. */
+  /** Runs changes of rows that need no claim for these contents, because they were just reported to the trackers. */
   withDeclared(hashes: ReadonlySet<string>, change: () => void): void {
     this.#declared = hashes;
     try {
@@ -149,7 +150,7 @@ export class Contents {
     this.#claim.run(hash);
   }
 
-  /** Records what the trackers were told. @returns false if one of the contents has no manifest. */
+  /** Records what was reported to the trackers. @returns false if one of the contents has no manifest. */
   setClaimed(hashes: readonly string[], isHeld: boolean): boolean {
     if (hashes.length === 0) return true;
     this.#db.begin();
@@ -167,14 +168,14 @@ export class Contents {
     this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests ORDER BY rowid');
   }
 
-  /** The hashes of all manifests. */
+  /** Returns the hashes of all manifests. */
   hashes(): string[] {
     return this.#db.sql.prepare('SELECT lower(hex(hash)) FROM manifests').pluck().all() as string[];
   }
 
   /**
-   * The oldest ones, sorted. Files are scanned and fetched by directory, and the trackers store them so. A batch of claims that were chosen
-   * by their hashes would make the trackers rewrite one page for each.
+   * Returns the oldest claims, sorted. Files are scanned and fetched by directory, and the trackers store them so. A
+   * batch of claims that were chosen by their hashes would make the trackers rewrite one page for each.
    */
   claims(limit: number): string[] {
     const claims = this.#hasNoClaim ? [] : (this.#claims.all(limit) as string[]);

@@ -35,7 +35,10 @@ export class FolderDb {
     Object.assign(this.progress, values);
   }
 
-  /** Every write calls this first. The transaction lasts until `commit` or `rollback`. */
+  /**
+   * Opens a transaction unless one is open. Every write calls this first. The transaction lasts until `commit` or
+   * `rollback`.
+   */
   begin(): void {
     if (!this.sql.inTransaction) this.sql.exec('BEGIN');
   }
@@ -56,7 +59,10 @@ export class FolderDb {
   }
 }
 
-/** Changes nothing. @throws MtError if a newer release has written the database, or SQLite's error. */
+/**
+ * Checks that this release can open the database, without changing it.
+ * @throws MtError if a newer release has written the database, or SQLite's error.
+ */
 export function checkDatabase(path: string): void {
   if (existsSync(path)) openKnown(path).close();
 }

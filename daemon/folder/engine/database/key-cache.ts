@@ -1,10 +1,13 @@
-// Answers lookups in one index of the table `entries` from memory. The scanner, the guard and the reconciler each ask whether a new file's
-// inode or id belongs to another path. New ids are above all earlier ones, and new inodes often are, so most need no query.
+// Serves lookups in one index of the table `entries` from memory. The scanner, the guard and the reconciler each check
+// whether a new file's inode or id belongs to another path. New ids are above all earlier ones, and new inodes often
+// are, so most need no query.
 import type { Row } from '../../core/entries.ts';
 
-/** Several batches, in less than 1 MiB. */
+/** The cache's capacity: several batches, in less than 1 MiB. */
 const KEYS_MAX = 8_192;
-/** Reading the highest key is a query too, which a single change would not repay. */
+/**
+ * Misses before the highest key is read. Reading the highest key is a query too, which a single change would not repay.
+ */
 const MISSES_BEFORE_CEILING = 4;
 const SEVERAL = Symbol('several rows may have the key');
 
@@ -27,7 +30,7 @@ export class KeyCache {
     this.#index = index;
   }
 
-  /** The rows with this key. */
+  /** Returns the rows with this key. */
   find(key: number): Row[] {
     const { keysOf, rowAt, select, highestKey } = this.#index;
     const path = this.#pathOf(key);
@@ -40,7 +43,7 @@ export class KeyCache {
     return rows;
   }
 
-  /** Must be told of every row that is written. */
+  /** Updates the cache. It must be called for every row that is written. */
   onWritten(row: Row): void {
     for (const key of this.#index.keysOf(row)) {
       const path = this.#pathOf(key);

@@ -34,7 +34,7 @@ export class PathRecords<T> {
     for (const [path, value] of this.#values) if (isMeant(value, path)) this.delete(path);
   }
 
-  /** After a rollback. */
+  /** Reads the records from the database again, as after a rollback. */
   reload(): void {
     const query = this.#db.sql.prepare('SELECT path, value FROM path_records WHERE kind = ?').raw();
     const rows = query.all(this.kind) as [string, string][];

@@ -1,5 +1,5 @@
-// The table `recent_additions`: the files that this computer has added within the guard's window. Each makes up for one deletion of its
-// content. Knows only SQL.
+// The table `recent_additions`: the files that this computer has added within the guard's window. Each offsets one
+// deletion of its content.
 import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 import { contentKey } from './row-codec.ts';
@@ -30,23 +30,23 @@ export class RecentAdditions {
     this.#put.run(path, contentKey(hash), Math.floor(atMs));
   }
 
-  /** How many deletions of this content are still made up for. */
+  /** Returns how many more deletions of this content the additions can offset. */
   count(hash: string): number {
     return this.#count.get(contentKey(hash)) as number;
   }
 
-  /** Whether an addition has made up for the deletion of this path, whose commit may have failed. */
+  /** Reports whether an addition has offset the deletion of this path, whose commit may have failed. */
   isSpentOn(path: string, hash: string): boolean {
     return this.#isSpent.get(contentKey(hash), path) !== undefined;
   }
 
-  /** @returns whether an addition makes up for the deletion of this path. */
+  /** Uses an addition to offset the deletion of this path. @returns false if there is none. */
   spendOn(path: string, hash: string): boolean {
     this.#db.begin();
     return this.isSpentOn(path, hash) || this.#spend.run(path, contentKey(hash)).changes > 0;
   }
 
-  /** @param window Unix ms. */
+  /** Forgets the additions outside the window. @param window Unix ms. */
   expire(window: { fromMs: number; toMs: number }): void {
     if (this.#isEmpty.get()) return;
     this.#db.begin();

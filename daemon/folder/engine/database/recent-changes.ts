@@ -1,10 +1,10 @@
-// The table `recent_changes`: the files that this computer has deleted or overwritten within the guard's window. Knows only SQL.
+// The table `recent_changes`: the files that this computer has deleted or overwritten within the guard's window.
 import type { Statement } from 'better-sqlite3';
 import type { FolderDb } from './folder-db.ts';
 
 export interface RecentTotals {
   readonly files: number;
-  /** By how many files the folder was larger at its largest. */
+  /** How many files the folder has lost since its peak. */
   readonly shrinkage: number;
   /** The group's revision before the first of the changes; null if there is none. */
   readonly revision: number | null;
@@ -47,7 +47,7 @@ export class RecentChanges {
     return this.#has.get(path) !== undefined;
   }
 
-  /** Whether the path counts in `shrinkage`. */
+  /** Reports whether the path counts in `shrinkage`. */
   shrinks(path: string): boolean {
     return this.#has.get(path) === 1;
   }
@@ -57,8 +57,9 @@ export class RecentChanges {
   }
 
   /**
-   * Forgets the changes outside the window, and lets new files make up for the latest deletions.
-   * @param window Unix ms. @param addedCount files that were published since the last call.
+   * Forgets the changes outside the window, and lets new files offset the latest deletions.
+   * @param window Unix ms.
+   * @param addedCount files that were published since the last call.
    */
   advance(window: { fromMs: number; toMs: number }, addedCount: number): void {
     if (this.#isEmpty.get()) return;

@@ -53,12 +53,12 @@ export function packLocal(l: Local): LocalTuple {
   return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
 }
 
-/** Where the text of a file's base goes on after its hash. SQL counts from 1. */
+/** Where the text of a file's base continues after its hash. SQL counts from 1. */
 const STAMP_POSITION = `[["file","${'0'.repeat(64)}",`.length + 1;
 /** In SQL, the rest of a file's `LocalTuple` in the column `base`. Cutting the text is much cheaper than parsing it. */
 export const STORED_STAMP = `substr(base, ${STAMP_POSITION}, max(0, instr(base, ']') - ${STAMP_POSITION}))`;
 
-/** As `hasStamp`, for a value of STORED_STAMP. */
+/** Reports whether a value of STORED_STAMP matches a stat, as `hasStamp` does. */
 export function hasStoredStamp(stored: string, { kind, inode, size, mtime, ctime, executable }: Stat): boolean {
   return kind === 'file' && stored.startsWith(`"${inode}",${size},"${mtime}","${ctime}",${Number(executable)},`);
 }
@@ -190,7 +190,10 @@ const COLUMNS: Readonly<Record<string, Column>> = {
 export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);
 const ENCODERS = Object.values(COLUMNS);
 
-/** The columns in which `row` differs from `stored`, as a bit mask over VALUE_COLUMNS, and their values. All of them if `stored` is null. */
+/**
+ * Returns the columns in which `row` differs from `stored`, as a bit mask over VALUE_COLUMNS, and their values. All of
+ * them if `stored` is null.
+ */
 export function encodeChanges(stored: Row | null, row: Row): { mask: number; values: Value[] } {
   const values: Value[] = [];
   let mask = 0;
@@ -205,17 +208,17 @@ export function encodeChanges(stored: Row | null, row: Row): { mask: number; val
   return { mask, values };
 }
 
-/** A row without any of the three entries is deleted. */
+/** Reports whether the row belongs in the table. A row without any of the three entries is deleted. */
 export function isStored({ base, local, remote, marks }: Row): boolean {
   return Boolean(base || local || remote || marks.incoming || marks.formerIncoming);
 }
 
-/** Whether the disk lacks the group's state of this path. */
+/** Reports whether the disk lacks the group's state of this path. */
 export function isBehind({ base, local, remote, state }: Row): boolean {
   return !INACTIVE.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
 }
 
-/** Index keys are shortened, so a match is compared in full. */
+/** Returns a hash's index key, its first 48 bits. The caller must compare a match in full. */
 export function contentKey(hash: string): number {
   return Number.parseInt(hash.slice(0, 12), 16);
 }
@@ -228,14 +231,14 @@ export function inodeKey(inode: string): number {
   return Number(inode.slice(-15));
 }
 
-/** The values of the columns `inode` and `new_inode`. */
+/** Returns the values of the columns `inode` and `new_inode`. */
 export function inodeKeysOf({ base, local }: Row): number[] {
   const keys = base?.local.inode ? [inodeKey(base.local.inode)] : [];
   if (local?.inode && local.inode !== base?.local.inode) keys.push(inodeKey(local.inode));
   return keys;
 }
 
-/** The value of the column `base_id`, if it has one. */
+/** Returns the value of the column `base_id`, if it has one. */
 export function baseIdsOf({ base }: Row): number[] {
   return base?.remote.id ? [base.remote.id] : [];
 }

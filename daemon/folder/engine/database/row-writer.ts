@@ -8,7 +8,10 @@ import type { RowState } from '../../core/states.ts';
 import type { FolderDb } from './folder-db.ts';
 import { encodeChanges, isStored, keyOf, VALUE_COLUMNS } from './row-codec.ts';
 
-/** More than the fetches that can finish together, so that their rows are installed before they are written. */
+/**
+ * The buffer's capacity: more than the fetches that can finish together, so that their rows are installed before they
+ * are written.
+ */
 const BUFFERED_ROWS_MAX = 2_000;
 
 interface Change {
@@ -22,9 +25,12 @@ export class RowWriter {
   readonly #changes = new Map<string, Change>();
   readonly #replace: Statement<unknown[]>;
   readonly #delete: Statement<unknown[]>;
-  /** By the bit mask of their columns. */
+  /** The UPDATE statements, by the bit mask of their columns. */
   readonly #updates = new StatementCache((sql) => this.#db.sql.prepare(sql));
-  /** A failed statement may have rolled the transaction back. Every flush throws it until `clear`, so that the engine cannot miss it. */
+  /**
+   * The error of a failed statement, which may have rolled the transaction back. Every flush rethrows it until `clear`,
+   * so that the engine cannot miss it.
+   */
   #failure: unknown = null;
 
   constructor(db: FolderDb) {
@@ -42,7 +48,7 @@ export class RowWriter {
     return this.#changes.size;
   }
 
-  /** The paths of the buffered rows in a state other than `synced`. */
+  /** Yields the paths of the buffered rows in `state`, which must not be `synced`. */
   *inState(state: RowState): Generator<string> {
     if (this.#failure) throw this.#failure;
     for (const { row } of this.#changes.values()) if (row.state === state && isStored(row)) yield row.path;
@@ -55,7 +61,10 @@ export class RowWriter {
     if (this.#changes.size > BUFFERED_ROWS_MAX) this.flush();
   }
 
-  /** Must run before the table is committed, and before a query that does not consult the buffer. */
+  /**
+   * Writes the buffered rows. Must run before the table is committed, and before a query that does not consult the
+   * buffer.
+   */
   flush(): void {
     if (this.#failure) throw this.#failure;
     if (this.#changes.size === 0) return;
@@ -69,7 +78,7 @@ export class RowWriter {
     }
   }
 
-  /** After a rollback. */
+  /** Discards the buffer after a rollback. */
   clear(): void {
     this.#changes.clear();
     this.#failure = null;

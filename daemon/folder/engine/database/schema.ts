@@ -4,13 +4,13 @@ import { newerData } from '../../../../codec/causes/newer-data.ts';
 import { lastName, parentOf } from '../../../../codec/group-path.ts';
 import type { Sqlite } from '../../../storage/database/store.ts';
 
-/** Files of the group whose local entry differs from its base. */
+/** The SQL condition for files of the group whose local entry differs from its base. */
 export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;
 
-/** Rows whose local entry differs from its base, and is not published for now. */
+/** The SQL condition for rows whose local entry differs from its base, and is not published for now. */
 export const STALLED = `local <> '=' AND state IN ('problem', 'waiting', 'moving', 'held', 'queued', 'queued-large', 'fetching')`;
 
-/** As release 0.3.0 made it. Never change it: add a migration. */
+/** The schema of release 0.3.0. Never change it: add a migration. */
 const VERSION_1 = `
   CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
 
@@ -114,8 +114,9 @@ const VERSION_2 = `
 `;
 
 /**
- * Version 2 had a `deferredMove` for part of a round, during which the rows below a moved directory did not show that. After the group's
- * move the remote tree is loaded again. After the user's, the old path becomes unsettled, so that the next scan finds its entries missing.
+ * Migrates an unfinished directory move. Version 2 had a `deferredMove` for part of a round, during which the rows
+ * below a moved directory did not show that. After the group's move the remote tree is loaded again. After the user's,
+ * the old path becomes unsettled, so that the next scan finds its entries missing.
  */
 export const END_DEFERRED_MOVE = `
   UPDATE entries SET local = json_array('unsettled', '', '', 0, '', '', 0, ''), state = 'dirty', woken = 1
@@ -125,14 +126,17 @@ export const END_DEFERRED_MOVE = `
     WHERE value -> 'deferredMove' IS NOT NULL;
 `;
 
-/** Version 2 knew the files of a bundle, but did not record that bundle as their origin (contents.ts). */
+/**
+ * Adds the origins of bundled files. Version 2 knew the files of a bundle, but did not record that bundle as their
+ * origin (contents.ts).
+ */
 const ADD_ORIGINS = `
   INSERT OR IGNORE INTO path_records
     SELECT 'origin', member.value ->> 2, json_quote(lower(hex(hash))) FROM manifests, json_each(members) AS member
     WHERE member.value ->> 1 = 'file';
 `;
 
-/** private/imported-marks.ts fills it from the path records of versions 2 and 3. */
+/** Adds the table of private marks. private/imported-marks.ts fills it from the path records of versions 2 and 3. */
 const VERSION_4 = `
   CREATE TABLE private_marks (
     place TEXT NOT NULL,    -- a directory: its path, or /birth/inode
@@ -151,7 +155,7 @@ const VERSION_5 = `
   DROP TABLE unordered_claims;
 `;
 
-/** Each takes the database from the version that is its index to the next. */
+/** The migration at index n takes the database from version n to n + 1. */
 const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_1),
   (sql) => {
@@ -167,7 +171,10 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   (sql) => sql.exec(VERSION_5),
 ];
 
-/** Only reads. @throws MtError NEEDS_ATTENTION if the database is of a newer release. */
+/**
+ * Returns the database's version, without writing.
+ * @throws MtError NEEDS_ATTENTION if the database is of a newer release.
+ */
 export function knownVersionOf(sql: Sqlite): number {
   const version = sql.pragma('user_version', { simple: true }) as number;
   if (version > MIGRATIONS.length) throw newerData('NEEDS_ATTENTION', sql.name);
@@ -185,8 +192,9 @@ export function migrate(sql: Sqlite): void {
 }
 
 /**
- * Version 1 dropped the base of an ignored file, and kept only its content, in the mark `lastAgreed`. That becomes an unconfirmed base
- * without a stamp, as do the directories above it. The tuples are those of row-codec.ts.
+ * Restores the bases of ignored files. Version 1 dropped the base of an ignored file, and kept only its content, in the
+ * mark `lastAgreed`. That becomes an unconfirmed base without a stamp, as do the directories above it. The tuples are
+ * those of row-codec.ts.
  */
 function restoreIgnoredBases(sql: Sqlite): void {
   const baseOf = (kind: string, content: string, size: string): string => `json_array(

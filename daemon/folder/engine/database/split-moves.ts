@@ -14,7 +14,7 @@ export interface Split {
   readonly to: string;
   /** The side that has moved. */
   readonly side: Side;
-  /** Of the group's move; 0 before it. No remote entry below `to` has a lower one. */
+  /** The revision of the group's move; 0 before it. No remote entry below `to` has a lower one. */
   readonly revision: number;
 }
 
@@ -23,14 +23,14 @@ const IS_AGREED = `state = 'synced' AND local IS '=' AND remote IS '=' AND marks
 export const IS_PLAIN = `(${IS_AGREED} AND base ->> '$[0][0]' IN ('file', 'directory'))`;
 export const IS_PLAIN_FILE = `(${IS_AGREED} AND substr(base, 1, 8) IS '[["file"')`;
 
-/** A synced file or directory, about which nothing is known that depends on its path. */
+/** Reports whether the row is a synced file or directory, about which nothing is known that depends on its path. */
 export function isPlain({ state, base, local, remote, marks, problem }: Row): boolean {
   if (state !== 'synced' || problem || (local?.kind !== 'file' && local?.kind !== 'directory')) return false;
   const isUnmarked = Object.values(marks).every((mark) => mark === undefined);
   return base !== null && isUnmarked && isIdentical(local, base.local) && isIdentical(remote, base.remote);
 }
 
-/** The rows that a plain row stands for. */
+/** Returns the rows that a plain row stands for. */
 export function halvesOf(row: Row, { from, to, side, revision }: Split): { left: Row; arrived: Row } {
   const entry = side === 'local' ? row.local : { ...row.remote, revision: Math.max(row.remote!.revision, revision) };
   return {
@@ -39,20 +39,22 @@ export function halvesOf(row: Row, { from, to, side, revision }: Split): { left:
   };
 }
 
-/** Each is stored under both of its paths. Invariant: none of these paths is below another. */
+/**
+ * The table of split moves. Each is stored under both of its paths. Invariant: none of these paths is below another.
+ */
 export class SplitMoves extends PathRecords<Split> {
   constructor(db: FolderDb) {
     super(db, 'split');
   }
 
-  /** The one whose old or new path is this directory, or above it. */
+  /** Returns the split whose old or new path is this directory, or above it. */
   around(directory: string): Split | undefined {
     if (this.all.size === 0) return undefined;
     while (directory !== '' && !this.all.has(directory)) directory = parentOf(directory);
     return this.all.get(directory);
   }
 
-  /** Those that may have rows below this directory. */
+  /** Returns the splits that may have rows below this directory. */
   touching(directory: string): Split[] {
     const around = this.around(directory);
     if (around) return [around];

@@ -1,10 +1,13 @@
-// The figures of a folder's table that every status needs. An open page asks each second, so they are counted once, and then follow the
-// changes of the rows.
+// The figures of a folder's table that every status needs. An open page polls each second, so they are counted once,
+// and then follow the changes of the rows.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Row } from '../../core/entries.ts';
 
-/** The group's files that have a base here, whatever their state. `isShared` says the same of a row. */
+/**
+ * The SQL condition for the group's files that have a base here, whatever their state. `isShared` tests the same on a
+ * row.
+ */
 export const IS_SHARED = `base IS NOT NULL AND size IS NOT NULL AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 
 export interface TallySource {
@@ -22,19 +25,19 @@ export class Tallies {
     this.#source = source;
   }
 
-  /** `outdated`: those whose remote entry differs from the base's. */
+  /** The number of shared files, and the paths of those whose remote entry differs from the base's. */
   get shared(): { readonly count: number; readonly outdated: ReadonlySet<string> } {
     this.#shared ??= { count: this.#source.sharedCount(), outdated: new Set(this.#source.outdatedPaths()) };
     return this.#shared;
   }
 
-  /** An ignored directory counts once, without its descendants. */
+  /** The number of ignored entries. An ignored directory counts once, without its descendants. */
   get ignoredCount(): number {
     this.#ignored ??= new Outermost(this.#source.ignoredPaths());
     return this.#ignored.count;
   }
 
-  /** @param before what the table had; null for no row. */
+  /** Updates the counts for a written row. @param before what the table had; null for no row. */
   onWritten(before: Row | null, row: Row): void {
     this.#ignored?.set(row.path, row.state === 'ignored');
     if (this.#shared === null) return;
