@@ -43,7 +43,7 @@ export class Assembly {
     this.progressAtMs = nowMs;
   }
 
-  /** The whole piece came in one frame, which replaces the earlier blocks. */
+  /** Records that the whole piece came in one frame, which replaces the earlier blocks. */
   fill(from: NeighbourId): void {
     this.received.fill(1);
     this.receivedCount = this.blockCount;

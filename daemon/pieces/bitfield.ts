@@ -52,7 +52,7 @@ export class Bitfield {
     return piece >= 0 && piece < this.size && ((this.words[piece >>> 5]! >>> (piece & 31)) & 1) === 1;
   }
 
-  /** Returns whether the bit changed. */
+  /** Adds a piece. Returns whether the bit changed. */
   set(piece: number): boolean {
     if (piece < 0 || piece >= this.size || this.has(piece)) return false;
     this.words[piece >>> 5]! |= 1 << (piece & 31);
@@ -60,7 +60,7 @@ export class Bitfield {
     return true;
   }
 
-  /** Returns whether the bit changed. */
+  /** Removes a piece. Returns whether the bit changed. */
   clear(piece: number): boolean {
     if (!this.has(piece)) return false;
     this.words[piece >>> 5]! &= ~(1 << (piece & 31));

@@ -40,7 +40,7 @@ export class Core {
     this.actions.push({ type: 'send', neighbour, role, message });
   }
 
-  /** Takes effect at the end of the event, so that nobody's entry vanishes during an iteration. */
+  /** Bans a neighbour at the end of the current event, so that no entry vanishes during an iteration. */
   ban(neighbour: Neighbour, reason: BanReason): void {
     this.condemned.set(neighbour, reason);
   }

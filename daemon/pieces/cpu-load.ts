@@ -1,17 +1,23 @@
 /**
- * Decides from the event loop's utilisation whether this node is CPU-bound: rule 8 in README.md. A link's rate cannot show that, since
- * many fast links that share one core each look slow.
+ * Decides from the event loop's utilisation whether this node is CPU-bound: rule 8 in README.md. A connection's rate
+ * cannot show that, since many fast connections that share one core each look slow.
  */
 
-/** Utilisation stays well below 1 on a saturated machine, because the wait for a core after a wake-up counts as idle time. */
+/**
+ * The utilisation at which a node becomes CPU-bound. It stays well below 1 on a saturated machine, because the wait for
+ * a core after a wake-up counts as idle time.
+ */
 const UTILISATION_BOUND = 0.7;
-/** Much lower, so that the CPU time that runs save does not end them. */
+/**
+ * The utilisation below which a node stops being CPU-bound. It is much lower, so that the CPU time that runs save does
+ * not turn them off.
+ */
 const UTILISATION_FREE = 0.4;
 
 export class CpuLoad {
   isBound = false;
 
-  /** @param utilisation from 0 to 1. @returns whether `isBound` has changed. */
+  /** Records a utilisation sample, from 0 to 1. @returns whether `isBound` has changed. */
   note(utilisation: number): boolean {
     const wasBound = this.isBound;
     this.isBound = utilisation >= (wasBound ? UTILISATION_FREE : UTILISATION_BOUND);

@@ -1,6 +1,6 @@
 /**
- * The receiving half of the transfer policy. It answers offers, tracks arriving blocks, reassigns the pieces of dead or
- * stalled sources, and assigns blame for bad hashes.
+ * The receiving half of the transfer policy. It responds to offers, tracks arriving blocks, reassigns the pieces of
+ * dead or stalled sources, and assigns blame for bad hashes.
  *
  *     needed ──accept──▶ in progress ──last block──▶ verifying ──▶ verified
  *        ▲                 │  ▲                          │
@@ -20,7 +20,7 @@ import { Source } from './source.ts';
 import { SourceTimings } from './source-timings.ts';
 import type { BlockClaim, NeighbourId } from './types.ts';
 
-/** More sources for one piece only waste bytes. */
+/** The maximum number of sources for one piece. More would only waste bytes. */
 const ENDGAME_SOURCES_MAX = 3;
 /** Candidates sampled for an alternative piece, before an exhaustive search. */
 const PROBES_MAX = 64;
@@ -78,7 +78,10 @@ export class Downloader {
     for (const piece of [...source.accepted.keys()]) this.release(source, piece, false);
   }
 
-  /** Each piece of a run is answered like a single offer. Accepts of consecutive whole pieces are merged. */
+  /**
+   * Responds to an offer. Each piece of a run is treated like a single offer, and accepts of consecutive whole pieces
+   * are merged.
+   */
   onOffer(id: NeighbourId, offer: { piece: number; endgame: boolean; count?: number }): void {
     const source = this.sources.get(id)!;
     const accepts: AcceptMessage[] = [];
@@ -117,8 +120,8 @@ export class Downloader {
   }
 
   /**
-   * Whether a block is still missing. One that arrives before its offer or the answer, or after its piece was
-   * reassigned, is kept anyway, and its source counts as accepted from then on.
+   * Reports whether a block is still missing. A block that arrives before its offer or the response, or after its piece
+   * was reassigned, is kept anyway, and its source counts as accepted from then on.
    */
   wantsBlock(id: NeighbourId, { piece, offset, size }: BlockClaim, mayBeAhead = false): boolean {
     const index = pieceIndex(this.core.geometry, piece);
@@ -161,7 +164,7 @@ export class Downloader {
     this.core.notifier.tell('have', piece);
   }
 
-  /** The hash was wrong (`isBlamed`), or the write failed. */
+  /** Marks a piece as needed again after a wrong hash (`isBlamed`) or a failed write. */
   onLost(piece: number, isBlamed: boolean): void {
     const assembly = this.verifying.get(piece);
     if (!assembly) return;
@@ -194,7 +197,8 @@ export class Downloader {
       const pieceMs = source.accepted.size > 0 ? this.timings.expectedMs(source) : 0;
       if (source.hasFailed(nowMs)) this.takeBack(source, [...source.accepted.keys()]);
       else if (source.isSilent(nowMs, pieceMs) || source.isIdling(nowMs, pieceMs)) {
-        // A piece that no other source has stays assigned: on a slow link it is in transit, and a dead link times out.
+        // A piece that no other source has stays assigned: on a slow path it is in transit, and a dead connection times
+        // out.
         this.takeBack(
           source,
           [...source.accepted.keys()].filter((piece) => this.hasOtherSource(piece, source)),
@@ -207,7 +211,7 @@ export class Downloader {
   /** Declines or defers the offer of one piece, or returns the accept to send. @param next as in `choose`. */
   private answer(source: Source, piece: number, endgame: boolean, next: number | null): AcceptMessage | null {
     const cameAhead = source.ahead.delete(piece);
-    // This offer crossed an accept that already chose the same piece, so it needs no answer.
+    // This offer crossed an accept that already chose the same piece, so it needs no response.
     if (source.accepted.has(piece)) return null;
     const isUnwanted = this.paused || (cameAhead && !this.core.table.needed.has(piece));
     if (!isUnwanted && source.mustDefer(this.core)) {
@@ -222,7 +226,7 @@ export class Downloader {
   }
 
   /**
-   * The piece to accept in answer to an offer: the offered one, another one, or null.
+   * Returns the piece to accept for an offer: the offered piece, another piece, or null.
    * @param next the piece that would continue the run that is being accepted.
    */
   private choose(source: Source, offered: number, endgame: boolean, next: number | null): number | null {
@@ -353,7 +357,7 @@ export class Downloader {
     return false;
   }
 
-  /** The source no longer sends the piece; without another one it is needed again, its blocks kept. */
+  /** Unassigns a piece from a source. Without another source the piece is needed again, and its blocks are kept. */
   private release(source: Source, piece: number, isTold: boolean): void {
     this.acknowledge(source);
     source.accepted.delete(piece);
@@ -390,7 +394,7 @@ export class Downloader {
     if (!isAlone) this.soleSource.add(assembly.piece);
     for (const id of assembly.contributors) {
       const neighbour = this.core.table.neighbours.get(id);
-      // It disconnected before the hash was known, but the shell can still identify it.
+      // The neighbour disconnected before the hash was known, but the shell can still identify it.
       if (!neighbour) {
         if (isAlone) this.core.act({ type: 'ban', neighbour: id, reason: 'corrupt' });
         continue;

@@ -44,7 +44,10 @@ export function pieceSizeFor(sizeBytes: number): number {
   return size;
 }
 
-/** Throws RangeError on sizes that no manifest may have; a manifest from the wire is checked before it comes here. */
+/**
+ * Computes a file's geometry. A manifest from the wire must be validated first.
+ * @throws RangeError on sizes that no manifest may have.
+ */
 export function makeGeometry(sizeBytes: number, pieceSizeBytes: number): Geometry {
   checkFileSize(sizeBytes);
   const isPowerOfTwo = Number.isSafeInteger(pieceSizeBytes) && Number.isInteger(Math.log2(pieceSizeBytes));
@@ -55,17 +58,17 @@ export function makeGeometry(sizeBytes: number, pieceSizeBytes: number): Geometr
   return { sizeBytes, pieceSizeBytes, pieceCount };
 }
 
-/** The one way from a number of unknown origin to a PieceIndex; null if there is no such piece. */
+/** Validates a number as a PieceIndex, and is the only way to get one. Returns null if there is no such piece. */
 export function pieceIndex(geometry: Geometry, value: number): PieceIndex | null {
   return Number.isInteger(value) && value >= 0 && value < geometry.pieceCount ? (value as PieceIndex) : null;
 }
 
-/** Where the piece starts in the file, in bytes. */
+/** Returns the piece's offset in the file, in bytes. */
 export function pieceOffset(geometry: Geometry, piece: PieceIndex): number {
   return piece * geometry.pieceSizeBytes;
 }
 
-/** Bytes of the piece: the piece size, less for a short last one; never 0. */
+/** Returns the piece's length: the piece size, or less for the last piece; never 0. */
 export function pieceLength(geometry: Geometry, piece: PieceIndex): number {
   return Math.min(geometry.pieceSizeBytes, geometry.sizeBytes - pieceOffset(geometry, piece));
 }
@@ -74,7 +77,7 @@ export function blockCount(geometry: Geometry, piece: PieceIndex): number {
   return Math.ceil(pieceLength(geometry, piece) / BLOCK_SIZE);
 }
 
-/** Bytes of block `block` (0 ≤ block < blockCount) of the piece. */
+/** Returns the length of block `block` (0 ≤ block < blockCount) of the piece. */
 export function blockLength(geometry: Geometry, piece: PieceIndex, block: number): number {
   return Math.min(BLOCK_SIZE, pieceLength(geometry, piece) - block * BLOCK_SIZE);
 }

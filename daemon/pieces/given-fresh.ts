@@ -26,23 +26,26 @@ export class GivenFresh {
     receiver.deficit += this.lackers(piece);
   }
 
-  /** The receiver did not get the piece after all. Does nothing if it was reassigned meanwhile. */
+  /**
+   * Undoes `give` for a receiver that did not get the piece after all. Does nothing if the piece was reassigned
+   * meanwhile.
+   */
   takeBack(piece: number, receiver: Receiver): void {
     if (this.holders.get(piece) === receiver) this.release(piece);
   }
 
-  /** A receiver has newly obtained the piece. */
+  /** Lowers the deficit of the piece's first receiver, since another receiver has obtained the piece. */
   noteHave(piece: number): void {
     const holder = this.holders.get(piece);
     if (holder) holder.deficit--;
   }
 
-  /** Call after the neighbour was added to the receivers. */
+  /** Adds a new neighbour to the deficits. Call it after the neighbour was added to the receivers. */
   join(neighbour: Neighbour): void {
     for (const [piece, holder] of this.holders) if (!neighbour.have.has(piece)) holder.deficit++;
   }
 
-  /** Call after it was removed from the receivers. */
+  /** Removes a receiver from the deficits. Call it after it was removed from the receivers. */
   leave(receiver: Receiver): void {
     for (const [piece, holder] of this.holders) {
       if (holder === receiver) this.holders.delete(piece);

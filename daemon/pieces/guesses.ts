@@ -9,7 +9,7 @@
  * rest.
  */
 
-/** What a manifest says of its pieces. */
+/** The sizes and piece hashes of a manifest. */
 export interface PieceList {
   readonly sizeBytes: number;
   readonly pieceSizeBytes: number;
@@ -46,8 +46,8 @@ export interface Stretch {
 }
 
 /**
- * Pieces whose hash the basis has at any index. If the piece sizes differ, every piece that fits is guessed at its own
- * offset.
+ * Guesses the pieces whose hash the basis has at any index. If the piece sizes differ, every piece that fits is guessed
+ * at its own offset.
  */
 export function guessByHash(next: PieceList, old: PieceList): Guess[] {
   const guesses: Guess[] = [];
@@ -118,7 +118,11 @@ export function cutRuns(runs: readonly Run[], position: number, size: number): R
   return parts;
 }
 
-/** @param missing in ascending order. @param least the shortest stretch that is worth a probe. */
+/**
+ * Groups missing pieces into consecutive ranges.
+ * @param missing in ascending order.
+ * @param least the shortest range that is worth a probe.
+ */
 export function stretchesOf(missing: readonly number[], least: number): Stretch[] {
   const found: Stretch[] = [];
   for (let from = 0; from < missing.length; ) {

@@ -7,16 +7,19 @@
  */
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 
-/** Time for the first holder to pass it on, and for the notifications of that (notifier.ts). */
+/**
+ * How long a piece is held back: time for the first holder to pass it on, and for the resulting notifications
+ * (notifier.ts).
+ */
 const REST_MS = 400;
-/** The smallest swarm in which pieces rest. */
+/** The smallest swarm in which pieces are held back. */
 const CROWD = 3;
 /** A download is near its end when it lacks at most this many pieces, plus as many as are held back. */
 const LAST_PIECES = 8;
 
 export class Holdback {
   private readonly table: NeighbourTable;
-  /** The earliest first. */
+  /** The held-back pieces, the earliest first. */
   private readonly pieces: { readonly piece: number; readonly untilMs: number }[] = [];
   private isNearEnd = false;
 
@@ -29,7 +32,7 @@ export class Holdback {
     return this.pieces.length > 0;
   }
 
-  /** The last block of a piece came from this neighbour. */
+  /** Holds a piece back, if applicable, after its last block came from this neighbour. */
   noteArrival(piece: number, from: Neighbour, nowMs: number): void {
     this.wake(nowMs);
     if (this.isNearEnd || from.have.complete || this.table.receiverCount < CROWD) return;

@@ -19,7 +19,7 @@ export class LinkSpeed {
     this.core = core;
   }
 
-  /** A receiver has acknowledged a piece that was offered at `offeredAtMs`. */
+  /** Records the acknowledgement of a piece that was offered at `offeredAtMs`. */
   noteArrival(offeredAtMs: number): void {
     const { nowMs, geometry } = this.core;
     const bytes = this.span.bytes + geometry.pieceSizeBytes;

@@ -60,9 +60,9 @@ interface OfferMessage {
 }
 
 /**
- * Receiver → uploader: answers the offer of `offered` with the piece that shall be sent, usually the same.
- * `ranges`: the missing blocks only, ascending and disjoint; empty = the whole piece. `reverse`: send the last block first
- * (endgame: two sources work towards each other).
+ * Receiver → uploader: responds to the offer of `offered` with the piece to send, usually the same. `ranges`: the
+ * missing blocks only, ascending and disjoint; empty = the whole piece. `reverse`: send the last block first (endgame:
+ * two sources work towards each other).
  */
 export interface AcceptMessage {
   readonly type: 'accept';
@@ -73,12 +73,12 @@ export interface AcceptMessage {
   readonly count?: number;
 }
 
-/** Whether an accept asks for every block, in order. Only such pieces form runs. */
+/** Reports whether an accept requests every block, in order. Only such pieces form runs. */
 export function isWhole({ ranges, reverse }: Pick<AcceptMessage, 'ranges' | 'reverse'>): boolean {
   return ranges.length === 0 && !reverse;
 }
 
-/** Receiver → uploader: no to the offer of `piece`. */
+/** Receiver → uploader: declines the offer of `piece`. */
 interface DeclineMessage {
   readonly type: 'decline';
   readonly piece: number;

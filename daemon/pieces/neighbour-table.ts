@@ -14,7 +14,10 @@ import type { LinkRole, NeighbourId } from './types.ts';
  */
 export const GETTING_LIFETIME_MS = 5000;
 
-/** Two busy processes on a LAN take this long to answer. Tuning for shorter round trips costs CPU and gains nothing. */
+/**
+ * Shorter round trips count as 0. Two busy processes on a LAN take this long to respond, and tuning for less costs CPU
+ * and gains nothing.
+ */
 const RTT_MS_MIN = 40;
 /** A cap, so that a peer cannot claim a larger window by faking a long round trip. */
 const RTT_MS_MAX = 500;
@@ -76,7 +79,7 @@ export class NeighbourTable {
     return this.rarity[piece]!;
   }
 
-  /** Makes the neighbour if it is new. The link must be down before. */
+  /** Records a new connection, and creates the neighbour if needed. No connection in this role may exist. */
   linkUp(id: NeighbourId, role: LinkRole, { userId, rttMs }: { userId: string; rttMs: number | null }): Neighbour {
     const neighbour = this.neighbours.get(id) ?? newNeighbour(id, userId, this.mine.size);
     this.neighbours.set(id, neighbour);
@@ -87,7 +90,7 @@ export class NeighbourTable {
     return neighbour;
   }
 
-  /** Removes the neighbour if this was its last link. Returns whether it was. */
+  /** Records a closed connection, and removes the neighbour if that was its last. Returns whether it did. */
   linkDown(neighbour: Neighbour, role: LinkRole): boolean {
     neighbour[role] = false;
     if (role === 'upload') this.countReceiver(neighbour, -1);
@@ -106,7 +109,7 @@ export class NeighbourTable {
     neighbour.isRttKnown = true;
   }
 
-  /** Returns whether this is new. */
+  /** Records that a neighbour has a piece. Returns whether this is new. */
   markHave(neighbour: Neighbour, piece: number): boolean {
     if (!neighbour.have.set(piece)) return false;
     neighbour.getting.delete(piece);
@@ -140,7 +143,7 @@ export class NeighbourTable {
     }
   }
 
-  /** A piece was verified locally, so it may be offered and is no longer needed. */
+  /** Records a locally verified piece, which may now be offered and is no longer needed. */
   addMine(piece: number): void {
     this.mine.set(piece);
     this.servable.set(piece);
@@ -151,7 +154,7 @@ export class NeighbourTable {
     this.refresh(piece);
   }
 
-  /** The piece cannot be read: it is not served any more (and not fetched again either). */
+  /** Stops serving a piece that cannot be read. It is not fetched again either. */
   setUnservable(piece: number): void {
     this.servable.clear(piece);
     this.offerable.remove(piece);

@@ -7,17 +7,20 @@ import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 import type { LinkRole, NeighbourId } from './types.ts';
 
 /**
- * A seeder must learn soon what this node is getting elsewhere, or it offers the same. Each neighbour adds this much to
- * the batch interval.
+ * Each neighbour adds this much to the batch interval. A seeder must learn soon what this node is getting elsewhere, or
+ * it offers the same.
  */
 const BATCH_MS_PER_NEIGHBOUR = 2;
 const BATCH_MS_MAX = 20;
-/** Between leechers, a declined offer costs less than the messages that would prevent it, … */
+/**
+ * Each receiver allows a longer interval: between leechers, a declined offer costs less than the messages that would
+ * prevent it.
+ */
 const BATCH_MS_PER_RECEIVER = 15;
 const BATCH_MS_MAX_NEAR = 60;
 /** While pieces are held back (holdback.ts), other leechers only need the notification before the delay ends. */
 const BATCH_MS_HELD_BACK = 180;
-/** On a CPU-bound node, each message takes time from the content. */
+/** The batch interval on a CPU-bound node, where each message takes time from the content. */
 const BATCH_MS_CPU_BOUND = 100;
 
 const NOTIFICATION_TYPES = ['have', 'getting', 'want'] as const;
@@ -60,7 +63,10 @@ class Batch {
 
 export class Notifier {
   private readonly teller: Teller;
-  /** Also for neighbours whose bitfield has not arrived. If they are leechers, they get some notifications twice. */
+  /**
+   * The batch for seeders, and for neighbours whose bitfield has not arrived. If those are leechers, they get some
+   * notifications twice.
+   */
   private readonly forSeeders = new Batch();
   /** Never sent before `forSeeders`. */
   private readonly forLeechers = new Batch();
@@ -75,7 +81,7 @@ export class Notifier {
     this.forLeechers.add(type, piece);
   }
 
-  /** When `flushIfDue` has something to do; Infinity: nothing to tell. */
+  /** Returns when `flushIfDue` has something to do; Infinity if nothing is pending. */
   dueAtMs(): number {
     return this.forLeechers.isEmpty ? Number.POSITIVE_INFINITY : this.dueMs;
   }
@@ -98,8 +104,8 @@ export class Notifier {
   }
 
   /**
-   * … but on high-latency links it leaves the link idle for a round trip. The nearest neighbour counts, since a busy
-   * one's round trip is inflated.
+   * Returns the batch interval. It shrinks with latency, since a declined offer leaves the uplink idle for a round
+   * trip. The nearest neighbour counts, since a busy neighbour's round trip is inflated.
    */
   private batchMs(): number {
     if (this.teller.cpu.isBound) return BATCH_MS_CPU_BOUND;
@@ -111,7 +117,10 @@ export class Notifier {
   }
 }
 
-/** On a download link this side sends no content, so notifications never wait behind a block. */
+/**
+ * Chooses the connection for notifications. On a download connection this side sends no content, so they never wait
+ * behind a block.
+ */
 function notificationRole(neighbour: Neighbour): LinkRole {
   return neighbour.download ? 'download' : 'upload';
 }

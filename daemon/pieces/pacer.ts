@@ -9,22 +9,28 @@
 import type { Neighbour } from './neighbour-table.ts';
 import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
 
-// Times are counted in round trips, since it takes one to see what a change has done.
+// Times are counted in round trips, since a change takes a round trip to show its effect.
 /** The time to steer the queue to its target length. A shorter one would oscillate. */
 const STEERING_ROUNDS = 2.5;
-/** Packet loss looks like a very long queue, and must not leave the link idle. */
+/** The lowest pacing gain. Packet loss looks like a very long queue, and must not leave the uplink idle. */
 const GAIN_MIN = 0.8;
 /** The window over which arrivals are counted, and the minimum sample that gives a usable rate. */
 const ARRIVAL_ROUNDS = 5;
 const ARRIVAL_ROUNDS_MIN = 2;
 const ARRIVALS_MIN = 8;
-/** The last round brought this much more than the average, beside a bunch that a lost packet may have held up. */
+/**
+ * TCP counts as still speeding up if the last round exceeded the average by this factor, plus a burst that a lost
+ * packet may have held up.
+ */
 const SPEEDING_UP = 1.25;
 /** In each round, the pacing rate moves this fraction of the way towards the arrival rate. */
 const FOLLOWING = 0.3;
 /** In the nth round with an idle link, the pacing rate grows by n times this. */
 const GROWTH = 0.025;
-/** After more rounds of growth, the pace is far ahead of the link when the queue shows. It falls back to just above the arrivals. */
+/**
+ * After more rounds of growth than this, the pace is far above the capacity when the queue shows. It then falls back to
+ * just above the arrival rate.
+ */
 const OVERSHOOT_ROUNDS = 2;
 const FALL_BACK_GAIN = 1.05;
 /** A timer may be this late without losing throughput. */
@@ -51,7 +57,7 @@ export class Pacer {
   /** When the next piece may leave. */
   dueAtMs = 0;
 
-  /** Whether a piece may leave now; then it counts as sent. */
+  /** Reports whether a piece may be sent now, and if so counts it as sent. */
   take(nowMs: number): boolean {
     if (this.piecesPerMs === 0) return true;
     if (nowMs < this.dueAtMs) {
@@ -63,7 +69,10 @@ export class Pacer {
     return true;
   }
 
-  /** A receiver has a whole piece, which left at `sentAtMs`. */
+  /**
+   * Records the arrival of a piece that was sent at `sentAtMs`, and suspends pacing if most pieces of a trial were
+   * late.
+   */
   noteArrival({ sentAtMs, nowMs }: { sentAtMs: number; nowMs: number }): void {
     this.arrivalsMs.push(nowMs);
     while (this.arrivalsMs[0]! < nowMs - ARRIVAL_ROUNDS * this.rttMs) this.arrivalsMs.shift();
@@ -79,7 +88,7 @@ export class Pacer {
     this.trial = { fromMs: sentAtMs, moreLate: 0 };
   }
 
-  /** A far receiver answered an offer after `tookMs`. */
+  /** Adjusts the pace after a distant receiver responded to an offer in `tookMs`. */
   noteAnswer(from: Pick<Neighbour, 'id' | 'rttMs'>, { tookMs, nowMs }: { tookMs: number; nowMs: number }): void {
     this.queue.noteAnswer(from, { tookMs, nowMs });
     this.rttMs = this.rttMs === 0 ? from.rttMs : this.rttMs + (from.rttMs - this.rttMs) / ARRIVALS_MIN;
@@ -106,7 +115,7 @@ export class Pacer {
     this.trial = { fromMs: nowMs + SETTLING_ROUNDS * this.rttMs, moreLate: 0 };
   }
 
-  /** The link is saturated, so the arrival rate is its capacity. */
+  /** Moves the pace towards the arrival rate, which is the capacity while the uplink is saturated. */
   private follow(arriving: number, rounds: number): void {
     if (this.emptyRounds > OVERSHOOT_ROUNDS) this.piecesPerMs = Math.min(this.piecesPerMs, FALL_BACK_GAIN * arriving);
     this.emptyRounds = 0;
@@ -114,14 +123,14 @@ export class Pacer {
       this.piecesPerMs += (arriving - this.piecesPerMs) * FOLLOWING * rounds;
   }
 
-  /** The link has no queue, yet pieces are waiting here. */
+  /** Raises the pace while the uplink has no queue and pieces are waiting here. */
   private grow(arriving: number, rounds: number): void {
     this.emptyRounds += rounds;
     const probing = this.piecesPerMs * Math.min(1, GROWTH * this.emptyRounds);
     this.piecesPerMs += Math.max(probing, (arriving - this.piecesPerMs) * FOLLOWING) * rounds;
   }
 
-  /** null if too few pieces arrive to tell, as on a slow link. */
+  /** The arrival rate; null if there are too few samples, as on a slow path. */
   private get arrivingPerMs(): number | null {
     const { arrivalsMs } = this;
     if (arrivalsMs.length < ARRIVALS_MIN) return null;

@@ -1,17 +1,20 @@
 /**
- * Estimates the uplink's queueing delay from the response times of offers. The queue delays every answer, while loss or
- * a slow receiver delays only some, so the minimum of recent samples counts (the filters of RFC 6817 §2.4.2).
+ * Estimates the uplink's queueing delay from the response times of offers. The queue delays every response, while loss
+ * or a slow receiver delays only some, so the minimum of recent samples counts (the filters of RFC 6817 §2.4.2).
  */
 import type { Neighbour } from './neighbour-table.ts';
 import type { NeighbourId } from './types.ts';
 
-/** Long enough to keep the link busy, and shorter than the buffers of home routers. */
+/** The target queueing delay: long enough to keep the uplink busy, and shorter than the buffers of home routers. */
 export const QUEUE_MS_WANTED = 45;
 /** Recent samples are those within this fraction of a round trip, and at least this many. */
 const RECENT_ROUNDS = 0.75;
 const RECENT_MIN = 4;
 const RECENT_MAX = 64;
-/** Each receiver's latest sample counts for longer, so that a burst of late answers from one does not dominate. */
+/**
+ * Each receiver's latest sample counts for this many rounds, so that a burst of late responses from one receiver does
+ * not dominate.
+ */
 const LAST_ROUNDS = 3;
 /** A queue that never shrank in this time despite our pacing is cross traffic. Yielding to it would starve us. */
 const BASE_ROUNDS = 12;

@@ -35,7 +35,7 @@ export class RunLength {
     this.pieceSizeBytes = pieceSizeBytes;
   }
 
-  /** The receiver has acknowledged a piece whose upload began at `startedAtMs`. */
+  /** Updates the rate with an acknowledged piece whose upload began at `startedAtMs`. */
   noteArrival({ startedAtMs, nowMs }: { startedAtMs: number; nowMs: number }): void {
     const ms = nowMs - Math.max(startedAtMs, this.arrivedAtMs);
     const decay = 2 ** (-ms / HALF_LIFE_MS);
@@ -45,9 +45,10 @@ export class RunLength {
   }
 
   /**
-   * @param bytesPerSMax this node's upload limit. It caps the measured rate, which a token bucket's burst would inflate.
-   * @param isCpuBound this node or the receiver is.
-   * @returns the pieces in a run, or null if the link is not fast.
+   * Returns the number of pieces in a run, or null if the path is not fast.
+   * @param bytesPerSMax this node's upload limit. It caps the measured rate, which a token bucket's burst would
+   * inflate.
+   * @param isCpuBound whether this node or the receiver is CPU-bound.
    */
   pieces(bytesPerSMax: number, isCpuBound: boolean): number | null {
     // Under a low limit, a long run would keep the other receivers waiting.

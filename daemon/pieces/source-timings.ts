@@ -23,7 +23,10 @@ export class SourceTimings {
     this.sources = sources;
   }
 
-  /** Ms for this many bytes, default: a piece: as from this source before, or from the slowest of the others. */
+  /**
+   * Estimates the time for this many bytes (by default a piece), from this source's speed or else that of the slowest
+   * other source.
+   */
   expectedMs(source: Source, bytes = this.geometry.pieceSizeBytes): number {
     const ownMs = source.sendingMs(bytes);
     if (ownMs > 0 || !this.hasContent) return ownMs || FIRST_PIECE_MS;
@@ -32,14 +35,18 @@ export class SourceTimings {
     return slowestMs;
   }
 
-  /** Whether it owes pieces that may each take seconds. Unknown, so false, if it vanished before anything arrived. */
+  /**
+   * Reports whether a source has outstanding pieces that may each take seconds. False if it vanished before anything
+   * arrived.
+   */
   isSlow(source: Source): boolean {
     const isOwing = source.accepted.size > 0 && (this.hasContent || source.isHeard);
     return isOwing && this.expectedMs(source) >= SLOW_PIECE_MS;
   }
 
   /**
-   * Two sources split a piece's blocks. A single block would arrive twice, which pays only for a much faster source.
+   * Reports whether a second source would speed a piece up. Two sources split its blocks. A single block would arrive
+   * twice, which pays only for a much faster source.
    */
   isWorthSecond(second: Source, { blockCount, sources }: Assembly): boolean {
     if (blockCount > 1) return true;
@@ -47,7 +54,7 @@ export class SourceTimings {
     return [...sources].every((id) => this.sources.get(id)!.sendingMs(bytes) >= 2 * second.sendingMs(bytes));
   }
 
-  /** How long the fastest of these sources may take for the next block before the piece counts as stalled. */
+  /** Returns how long the fastest of these sources may take for the next block before the piece counts as stalled. */
   patienceMs(sources: Iterable<NeighbourId>): number {
     const bytes = Math.min(BLOCK_SIZE, this.geometry.pieceSizeBytes);
     let blockMs = Number.POSITIVE_INFINITY;

@@ -7,20 +7,20 @@ import type { Neighbour } from './neighbour-table.ts';
 
 /** After this long without a byte, keepalives included, the source counts as dead. */
 const SILENT_MS = 3000;
-/** After this long with keepalives but no content, its pieces may be reassigned. */
+/** After this long with keepalives but no content, the source's pieces may be reassigned. */
 const IDLING_MS = 10_000;
-/** After this long without content it gets a strike, even as the only source. It may be stalling on purpose. */
+/** After this long without content a source gets a strike, even as the only source. It may be stalling on purpose. */
 const FAILED_MS = 30_000;
-/** Pieces a source may owe before its speed is known. */
+/** The limit on a source's outstanding pieces before its speed is known. */
 const OWED_START = 32;
 const OWED_MIN = 3;
-/** No honest window is larger (uploader.ts, WINDOW_MAX). */
+/** The highest such limit. No honest window is larger (upload-window.ts, WINDOW_MAX). */
 const OWED_MAX = 512;
-/** A source may owe what it can send in this time, which bounds the loss if it dies. */
+/** A source's outstanding pieces are limited to what it can send in this time, which bounds the loss if it dies. */
 const OWED_MS = 4000;
 /** The speed is the average over the last one or two of these. */
 const RATE_SPAN_MS = 1000;
-/** Unanswered offers of one source; an honest one has at most its window. */
+/** The limit on deferred offers of one source. An honest source has at most its window. */
 const DEFERRED_MAX = 1024;
 /** After the nth strike in a row nothing is accepted for 250 · 2ⁿ ms, up to 16 s; then one piece, until it sends. */
 const BACKOFF_MS = 250;
@@ -31,18 +31,18 @@ export class Source {
   readonly neighbour: Neighbour;
   /** Piece → when it was accepted, oldest first. */
   readonly accepted = new Map<number, number>();
-  /** Offers not answered yet: piece → whether it is an endgame offer. */
+  /** Deferred offers: piece → whether it is an endgame offer. */
   readonly deferred = new Map<number, boolean>();
   /** Pieces that were cancelled at this source. Some of their bytes may still be in flight. */
   readonly takenBack = new Set<number>();
-  /** Pieces whose content came before their offer, over another connection. */
+  /** Pieces whose content came before their offer, over a parallel stream. */
   readonly ahead = new Set<number>();
   /** Accepted pieces that are followed by another one of the same run. */
   readonly continued = new Set<number>();
   /** The arrived part of a run, which is acknowledged and verified with the rest. Invariant: the next piece is in `accepted`. */
   arrived: { readonly piece: number; count: number; readonly sinceMs: number } | null = null;
   private byteAtMs: number;
-  /** The longest silence so far while it owed pieces. Slow links and packet loss cause some. */
+  /** The longest silence so far while pieces were outstanding. Slow paths and packet loss cause some. */
   private gapMsMax = 0;
   /** Times in a row that its pieces had to be taken back. */
   strikes = 0;
@@ -62,7 +62,7 @@ export class Source {
 
   accept(piece: number, nowMs: number): void {
     if (this.accepted.size === 0) {
-      // Idle time, when it owed nothing, does not count against its speed.
+      // Time without outstanding pieces does not count against the source's speed.
       this.spanStartMs += nowMs - Math.max(this.spanStartMs, this.contentAtMs);
       this.byteAtMs = nowMs;
       this.contentAtMs = nowMs;
@@ -71,12 +71,14 @@ export class Source {
     this.takenBack.delete(piece);
   }
 
-  /** Whether its offer is unanswered, or a cancellation came too late. */
+  /**
+   * Reports whether unrequested content of a piece may arrive: its offer is deferred, or a cancellation came too late.
+   */
   isExpected(piece: number): boolean {
     return this.deferred.has(piece) || this.takenBack.has(piece);
   }
 
-  /** Bytes came, of whatever kind. */
+  /** Records the arrival of any bytes. */
   onByte(nowMs: number): void {
     if (this.accepted.size > 0) this.gapMsMax = Math.max(this.gapMsMax, nowMs - this.byteAtMs);
     this.byteAtMs = nowMs;
@@ -107,17 +109,20 @@ export class Source {
     return firstAtMs !== undefined && this.byteAtMs > firstAtMs;
   }
 
-  /** How long it takes for this many bytes, at the speed seen so far; 0: not known. */
+  /** Returns the time for this many bytes at the speed seen so far; 0 if unknown. */
   sendingMs(bytes: number): number {
     return this.bytesPerMs ? bytes / this.bytesPerMs : 0;
   }
 
-  /** @param pieceMs the time for one piece. On a slow link, keepalives wait behind one. */
+  /**
+   * Reports whether the source has sent no byte for too long.
+   * @param pieceMs the time for one piece, behind which keepalives wait on a slow path.
+   */
   isSilent(nowMs: number, pieceMs: number): boolean {
     return this.accepted.size > 0 && nowMs - this.byteAtMs >= Math.max(SILENT_MS, 2 * this.gapMsMax, 2 * pieceMs);
   }
 
-  /** @param pieceMs as above. */
+  /** Reports whether the source has sent no content for too long. @param pieceMs the time for one piece. */
   isIdling(nowMs: number, pieceMs: number): boolean {
     return this.accepted.size > 0 && nowMs - this.contentAtMs >= Math.max(IDLING_MS, 2 * pieceMs);
   }
@@ -126,7 +131,10 @@ export class Source {
     return this.accepted.size > 0 && nowMs - this.contentAtMs >= FAILED_MS;
   }
 
-  /** Whether the answer to an offer is deferred: the source owes enough, or is backing off after a strike. */
+  /**
+   * Reports whether an offer must be deferred: the source has enough outstanding pieces, or is backing off after a
+   * strike.
+   */
   mustDefer(core: Core): boolean {
     if (core.nowMs < this.acceptFromMs) return true;
     if (this.strikes > 0) return this.accepted.size >= OWED_AFTER_STRIKE;

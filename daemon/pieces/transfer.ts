@@ -26,7 +26,7 @@ import { Uploader } from './uploader.ts';
 import { UserFiles, UserShares } from './user-shares.ts';
 
 const ORPHANS_MAX_DEFAULT = 8;
-/** The policy's timeouts are hundreds of milliseconds during a transfer, and seconds otherwise. */
+/** The tick intervals. The policy's timeouts are hundreds of milliseconds during a transfer, and seconds otherwise. */
 const TICK_BUSY_MS = 50;
 const TICK_CPU_BOUND_MS = 200;
 const TICK_IDLE_MS = 500;
@@ -78,7 +78,7 @@ export class Transfer implements TransferPolicy {
     return this.core.takeActions();
   }
 
-  /** Pieces are under way, of which each may take seconds. */
+  /** Reports whether pieces are in flight that may each take seconds. */
   isSlow(neighbour: NeighbourId, role: LinkRole): boolean {
     return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploader.isSlow(neighbour);
   }
@@ -163,7 +163,10 @@ export class Transfer implements TransferPolicy {
     }
   }
 
-  /** Neighbours' notifications matter at once only to an idle uploader. A busy one sees them at the next tick. */
+  /**
+   * Reports whether an event warrants running the uploader now. Notifications matter at once only to an idle uploader;
+   * a busy uploader sees them at the next tick.
+   */
   private mayGiveMore(event: TransferEvent): boolean {
     if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
     const { type } = event.message;
@@ -219,7 +222,7 @@ export class Transfer implements TransferPolicy {
     if (!isFine || !this.onValidMessage(neighbour, role, message)) this.core.ban(neighbour, 'protocol');
   }
 
-  /** Returns false if the neighbour broke the protocol. */
+  /** Dispatches a message. Returns false if the neighbour broke the protocol. */
   private onValidMessage(neighbour: Neighbour, role: 'download' | 'upload', message: PieceMessage): boolean {
     switch (message.type) {
       case 'bitfield':

@@ -35,7 +35,7 @@ export interface TransferOptions {
   readonly firstPieces?: number;
 }
 
-/** Some of a piece for one receiver; `ranges` are never empty here, and `reverse` means last block first. */
+/** Blocks of a piece to send to one receiver. `ranges` is never empty here, and `reverse` means last block first. */
 export interface UploadJob {
   readonly neighbour: NeighbourId;
   readonly piece: number;
@@ -46,7 +46,7 @@ export interface UploadJob {
 }
 
 export type TransferEvent =
-  /** Both sides are authenticated. The policy answers with its bitfield; the other side's comes as a message. */
+  /** Both sides are authenticated. The policy responds with its bitfield; the other side's comes as a message. */
   | {
       readonly type: 'link-up';
       readonly neighbour: NeighbourId;
@@ -65,8 +65,9 @@ export type TransferEvent =
       readonly message: PieceMessage;
     }
   /**
-   * A whole block, or a whole piece in one frame, arrived on the download link. The shell asked `wantsBlock` when its header came; `kept`: all its bytes are in
-   * the piece's slot (not so if the answer was no, or the slot was given up while they came).
+   * A whole block, or a whole piece in one frame, arrived on the download connection. The shell called `wantsBlock`
+   * when its header came. `kept`: all its bytes are in the piece's slot; false if the block was unwanted, or the slot
+   * was released meanwhile.
    */
   | {
       readonly type: 'block';
@@ -83,9 +84,9 @@ export type TransferEvent =
    * neighbour's fault. Needed once a second while that lasts.
    */
   | { readonly type: 'held'; readonly neighbour: NeighbourId }
-  /** The answer to `verify`: the hash matched and the piece (or each of `count` pieces) is written … */
+  /** The result of `verify`: the hash matched, and the piece (or each of `count` pieces) is written. */
   | { readonly type: 'verified'; readonly piece: number; readonly count?: number }
-  /** … or the hash did not match. The piece's memory is free again. */
+  /** The result of `verify`: the hash did not match. The piece's memory is free again. */
   | { readonly type: 'rejected'; readonly piece: number }
   /** The piece could not be written (the shell pauses the download by itself); it is as if it had never come. */
   | { readonly type: 'write-failed'; readonly piece: number }
@@ -121,13 +122,16 @@ export type TransferAction =
   | ({ readonly type: 'upload' } & UploadJob)
   /** Send no more blocks of this piece (a block half written is finished). No `upload-sent` is due for a job without other pieces. */
   | { readonly type: 'upload-stop'; readonly neighbour: NeighbourId; readonly piece: number }
-  /** Every block of the piece (or of `count` pieces) is in its slot: hash it, write it, answer `verified`, `rejected` or `write-failed`. */
+  /**
+   * Every block of the piece (or of `count` pieces) is in its slot: hash it, write it, and report `verified`,
+   * `rejected` or `write-failed`.
+   */
   | { readonly type: 'verify'; readonly piece: number; readonly count?: number }
   /** Throw the received blocks of this piece away and free its slot. */
   | { readonly type: 'discard'; readonly piece: number }
   /** This neighbour lied or broke the protocol for this file: close both links and do not dial it again for it. */
   | { readonly type: 'ban'; readonly neighbour: NeighbourId; readonly reason: BanReason }
-  /** Every piece is verified. Said once. */
+  /** Every piece is verified. Emitted once. */
   | { readonly type: 'complete' };
 
 /** `corrupt`: pieces that it alone sent did not match their hash; `protocol`: an impossible message; `stalls`: accepted and never sent. */
@@ -153,7 +157,7 @@ export interface TransferStats {
   readonly offersDeclined: number;
 }
 
-/** What `Transfer` in transfer.ts offers. */
+/** The interface of `Transfer` in transfer.ts. */
 export interface TransferPolicy {
   /** Processes one event and returns the actions, in order. Never throws on a neighbour's input. */
   step(event: TransferEvent, nowMs: number): TransferAction[];
@@ -164,7 +168,7 @@ export interface TransferPolicy {
    * @param mayBeAhead it came over a parallel stream, and may have overtaken its offer.
    */
   wantsBlock(neighbour: NeighbourId, claim: BlockClaim, mayBeAhead?: boolean): boolean;
-  /** When the next `tick` is due at the latest, on the clock of `step`. */
+  /** Returns when the next `tick` is due at the latest, on the clock of `step`. */
   wakeAtMs(): number;
   /** The verified pieces, as a `bitfield` message carries them. */
   bitfieldBytes(): Uint8Array;

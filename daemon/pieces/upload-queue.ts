@@ -8,7 +8,7 @@ import { isWhole } from './messages.ts';
 import type { Receiver, Slot, SlotState, UploadWindow } from './upload-window.ts';
 
 export class UploadQueue {
-  /** When a piece may leave that the pacer holds back; Infinity: there is none. */
+  /** When the pacer releases the next piece; Infinity if it holds none back. */
   dueAtMs = Number.POSITIVE_INFINITY;
   private readonly core: Core;
   private readonly window: UploadWindow;
@@ -29,21 +29,21 @@ export class UploadQueue {
     this.queued.add(slot);
   }
 
-  /** No more of it is sent. */
+  /** Dequeues a piece, and stops its upload if that is running. */
   remove(slot: Slot): void {
     this.queued.delete(slot);
     if (this.running.delete(slot))
       this.core.act({ type: 'upload-stop', neighbour: slot.receiver.neighbour.id, piece: slot.piece });
   }
 
-  /** Its last byte was written to the socket. */
+  /** Records that a piece's last byte was written to the socket. */
   noteSent(slot: Slot): void {
     if (this.running.delete(slot)) this.enter(slot, 'sent');
   }
 
   /**
    * Starts uploads while the uplink is free.
-   * @param mayGoBlind what nobody else can be sending may follow its offer at once.
+   * @param mayGoBlind a piece that nobody else can be sending may follow its offer without waiting for the accept.
    */
   pump(mayGoBlind: boolean): void {
     this.dueAtMs = Number.POSITIVE_INFINITY;
@@ -107,7 +107,7 @@ export class UploadQueue {
     return null;
   }
 
-  /** Its socket has room, and nothing is on its way to its user. */
+  /** Reports whether a receiver's socket is writable, and no upload to its user is running. */
   private isFree({ blockedAtMs, neighbour: { userId } }: Receiver): boolean {
     if (blockedAtMs !== null) return false;
     for (const { receiver } of this.running)

@@ -17,15 +17,18 @@ import { RunLength } from './run-length.ts';
 import type { NeighbourId } from './types.ts';
 import type { UserShares } from './user-shares.ts';
 
-/** Outstanding pieces on a link without latency: enough to stay busy, few enough to choose late. */
+/** The window on a path without latency: enough pieces to stay busy, few enough to choose late. */
 const WINDOW_BASE = 3;
-/** A lone receiver gets more ahead: nothing is to be chosen, and event loops pause for this long (garbage, TLS). */
+/**
+ * The larger window of a lone receiver: there is no choice to delay, and event loops pause for LONE_PAUSE_MS (garbage
+ * collection, TLS).
+ */
 const WINDOW_LONE = 5;
 const LONE_PAUSE_MS = 10;
-/** In runs, each of which outlasts such a pause. */
+/** A lone receiver's window in runs, each of which outlasts such a pause. */
 const WINDOW_LONE_RUNS = 4;
 /**
- * The window in round trips. For a lone receiver, TCP alone should limit the rate. A leecher needs an answer to each
+ * The window in round trips. For a lone receiver, TCP alone should limit the rate. A leecher needs a response to each
  * offer before it sends. A seeder sends fresh pieces at once, and each such choice is final.
  */
 const ROUNDS = 4;
@@ -39,7 +42,7 @@ const BYTES_PER_S_EXPECTED = 10_000_000;
 const EXPECTED_PART = 1 / 8;
 /** Below this round trip, TCP's slow start ends before it matters. */
 const FAR_RTT_MS = 80;
-/** On a slow link, each choice is made as late as possible. */
+/** The window on a slow uplink, where each choice is made as late as possible. */
 const WINDOW_SLOW = 2;
 /**
  * Of a file this small, little is sent before the first piece has arrived. On a slow link, early choices would take up
@@ -54,7 +57,7 @@ const LAST_PIECES = 6;
 const DEAF_MS = 10_000;
 /** A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others. */
 const CLOGGED_MS = 500;
-/** Who joins later has this long to show how much it can take. */
+/** Pacing is suspended for this long after a receiver joins late, so that its capacity can show. */
 const NEWCOMER_MS = 6_000;
 /** The wait for the first arrival over a high-latency link, whose speed is unknown until then. */
 const FIRST_ARRIVAL_MS = 3_000;
@@ -81,23 +84,23 @@ export interface Slot {
 
 export interface Receiver extends Candidate {
   readonly slots: Map<number, Slot>;
-  /** null if it does not take runs. */
+  /** Sizes this receiver's runs; null if it does not support them. */
   readonly runLength: RunLength | null;
   /** The pieces in its next run; null while its link is not known to be fast. */
   runPieces: number | null;
-  /** As it last reported. */
+  /** Whether the receiver last reported that it is CPU-bound. */
   isCpuBound: boolean;
   /** See given-fresh.ts. */
   deficit: number;
-  /** Since when its socket is full; null: it is not. */
+  /** When the receiver's socket became full; null while it is writable. */
   blockedAtMs: number | null;
-  /** When it last heard `alive`, or an offer. */
+  /** When the receiver was last sent `alive` or an offer. */
   aliveAtMs: number;
   /** Pieces that it received from this node and has not yet announced with `have`. */
   readonly fromHere: Set<number>;
-  /** No endgame offer before this, … */
+  /** The earliest time for the next endgame offer. */
   endgameFromMs: number;
-  /** … and not of these pieces: piece → when it may be asked again. */
+  /** Piece → the earliest time for another endgame offer of that piece. */
   readonly endgamePause: Map<number, number>;
 }
 
@@ -105,14 +108,14 @@ function isFar({ rttMs }: Neighbour): boolean {
   return rttMs >= FAR_RTT_MS;
 }
 
-/** How much of the window the receiver holds. */
+/** Returns how much of the window the receiver holds. */
 function loadOf({ slots, runPieces }: Receiver): number {
   return Math.ceil(slots.size / (runPieces ?? 1));
 }
 
 export class UploadWindow {
   readonly receivers = new Map<NeighbourId, Receiver>();
-  /** Invariant: those with slots. */
+  /** Invariant: the receivers that have slots. */
   readonly busy = new Set<Receiver>();
   /** Bytes a second that this node sends in total, limited or measured; 0: unknown. */
   bytesPerS = 0;
@@ -121,7 +124,10 @@ export class UploadWindow {
   readonly line: LinkSpeed;
   /** True for a small file until its first piece is acknowledged. */
   isCautious: boolean;
-  /** Only for several far receivers. With one, nobody can tell its link from ours; a near one may be on another link. */
+  /**
+   * Set only with several distant receivers. With one, its bottleneck cannot be distinguished from ours; a near
+   * receiver may use another network path.
+   */
   pacer: Pacer | null = null;
   /** When a receiver last announced a piece that it got from somebody else. */
   private passedOnAtMs = Number.NEGATIVE_INFINITY;
@@ -167,7 +173,7 @@ export class UploadWindow {
     this.receivers.delete(neighbour.id);
   }
 
-  /** @param isSole @param isFresh as in a slot. */
+  /** Opens a slot for an offered piece. The flags are those of the slot. */
   open(receiver: Receiver, piece: number, { isSole = false, isFresh = false } = {}): Slot {
     const sinceMs = this.core.nowMs;
     const slot: Slot = {
@@ -193,7 +199,7 @@ export class UploadWindow {
     if (receiver.slots.size === 0) this.busy.delete(receiver);
   }
 
-  /** A receiver accepted or declined the offer. */
+  /** Updates the pacer after a receiver accepted or declined an offer. */
   noteAnswer({ receiver: { neighbour }, openedAtMs }: Slot): void {
     const { nowMs } = this.core;
     const isPaced = isFar(neighbour) && this.receivers.size > 1 && nowMs >= this.pacedFromMs && !this.areAllCpuBound;
@@ -201,13 +207,16 @@ export class UploadWindow {
     this.pacer?.noteAnswer(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
   }
 
-  /** The uplink is then not the limit, and the receivers only seem far, because they answer late. */
+  /**
+   * Whether all receivers are CPU-bound. The uplink is then not the limit, and they only seem distant because they
+   * respond late.
+   */
   private get areAllCpuBound(): boolean {
     for (const { isCpuBound } of this.receivers.values()) if (!isCpuBound) return false;
     return true;
   }
 
-  /** A receiver has every block of the piece. */
+  /** Updates the speed estimates after a receiver has acknowledged a piece. */
   noteArrival({ receiver, piece, openedAtMs, sinceMs, startedAtMs }: Slot): void {
     const { runLength } = receiver;
     runLength?.noteArrival({ startedAtMs, nowMs: this.core.nowMs });
@@ -220,12 +229,12 @@ export class UploadWindow {
     receiver.fromHere.add(piece);
   }
 
-  /** A receiver says that it has a piece by now. */
+  /** Records a receiver's `have`, and notes whether it got the piece from another peer. */
   noteHave({ slots, fromHere }: Receiver, piece: number): void {
     if (!fromHere.delete(piece) && !slots.has(piece)) this.passedOnAtMs = this.core.nowMs;
   }
 
-  /** Offers that may be made now. */
+  /** The number of offers that may be made now. */
   get room(): number {
     if (this.receivers.size === 0) return 0;
     const room = this.size() - this.outstandingCount;
@@ -238,8 +247,9 @@ export class UploadWindow {
   }
 
   /**
-   * On a slow link, a piece that others already have is delayed while they pass pieces on, and until nothing is in
-   * flight to its receiver. The delay is bounded, since their claims may be false.
+   * Reports whether it is too early to send a piece that others already have. On a slow uplink, such a piece is delayed
+   * while they pass pieces on, and until nothing is in flight to its receiver. The delay is bounded, since their claims
+   * may be false.
    */
   isRepeatEarly({ neighbour }: Receiver): boolean {
     const { nowMs } = this.core;
@@ -247,7 +257,10 @@ export class UploadWindow {
     return this.line.isSlow && !isHopeless && (neighbour.getting.size > 0 || this.isPassedOn || this.isUnderWay);
   }
 
-  /** The receivers of a slow link pass on the last pieces. Before the end, the link of a seeder that waits for them would be missed. */
+  /**
+   * Whether the receivers of a slow uplink are passing the last pieces on among themselves. Before the end, a seeder
+   * that waited for them would waste its uplink.
+   */
   get isPassedOn(): boolean {
     return this.line.isSlow && this.core.nowMs - this.passedOnAtMs < 2 * this.line.pieceMs && this.isNearEnd;
   }
@@ -270,8 +283,8 @@ export class UploadWindow {
   }
 
   /**
-   * Whether this seeder is currently the piece's only source. That matters where an answer takes longer than the piece:
-   * on a fast link with high latency.
+   * Reports whether this seeder is currently the piece's only source. That matters where a response takes longer than
+   * the piece: on a fast path with high latency.
    */
   isOnlySource({ neighbour }: Receiver, piece: number): boolean {
     const { table } = this.core;
@@ -293,13 +306,13 @@ export class UploadWindow {
   }
 
   /**
-   * Who may be offered a piece. m = ceil(2W ÷ users), for a user and so for each of its receivers: one slow downloader cannot
-   * hold the whole window.
+   * Returns the receivers that may be offered a piece. Each may hold ceil(2W ÷ users) of the window W, so that one slow
+   * downloader cannot hold all of it.
    */
   eligible(): Receiver[] {
     const takers = [...this.receivers.values()].filter(({ neighbour }) => !neighbour.have.complete);
     const userCount = new Set(takers.map(({ neighbour }) => neighbour.userId)).size;
-    // The first one may be slow, or gone.
+    // Start with one piece each, since the first receiver may be slow or gone.
     const isEachToHaveOne = this.isCautious && this.receivers.size > 1;
     const shareMax = isEachToHaveOne ? 1 : Math.ceil((2 * this.pieces) / Math.max(1, userCount));
     const isFree = (receiver: Receiver) =>
@@ -309,8 +322,12 @@ export class UploadWindow {
   }
 
   /**
-   * W = 3 (alone: 5, on a slow link: 2) + ceil(4 (a seeder of several: 2.5) · RTT · rate ÷ piece size): what is under way between an offer
-   * and its `got`, and some to choose from. The rate is the measured one, or the one that is expected of a link.
+   * Computes the window: the pieces in flight between an offer and its `got`, and some to choose from.
+   *
+   *   W = base + ceil(rounds · RTT · rate ÷ piece size)
+   *
+   * `base` is 3 (5 for a lone receiver, 2 on a slow uplink), and `rounds` is 4 (2.5 for a seeder with several
+   * receivers). The rate is the measured rate, or BYTES_PER_S_EXPECTED.
    */
   private size(): number {
     let rttSumMs = 0;
@@ -350,14 +367,15 @@ export class UploadWindow {
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
     if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
     const mayBeSlow = this.line.isSlow || this.isCautious;
-    // On a slow link every socket is full, and a far one takes nothing between two answers.
+    // On a slow uplink every socket is full, and a distant receiver's socket takes nothing between two
+    // acknowledgements.
     const fullMs = blockedAtMs === null || mayBeSlow ? -1 : this.core.nowMs - blockedAtMs;
     if (fullMs >= (isFar(neighbour) ? 2 * neighbour.rttMs : 0)) return true;
     const waitsForOthers = (isFar(neighbour) || this.line.isSlow) && !this.isCautious;
     return this.isLate(slots, this.answerMs(neighbour) + (waitsForOthers ? this.lineMs : 0));
   }
 
-  /** How long a sent piece may take to be acknowledged. */
+  /** Returns how long a sent piece may take to be acknowledged. */
   private answerMs({ rttMs }: Neighbour): number {
     return CLOGGED_MS + 2 * rttMs + (this.isCautious ? CAUTIOUS_MS : 0);
   }
@@ -368,12 +386,12 @@ export class UploadWindow {
     return false;
   }
 
-  /** There each piece waits for those before it: for this long, with some to spare. */
+  /** How long a piece may wait behind earlier pieces on a slow or high-latency path, with a margin. */
   private get lineMs(): number {
     return this.line.pieceMs === 0 ? FIRST_ARRIVAL_MS : 2 * this.pieces * this.line.pieceMs;
   }
 
-  /** Clogged, so that its slots do not count: no further offers until it moves, unless nobody else is there. */
+  /** Reports whether a receiver gets no further offers because it is clogged. A lone receiver still gets them. */
   private isStuck(receiver: Receiver): boolean {
     return this.receivers.size > 1 && this.isClogged(receiver);
   }

@@ -16,14 +16,14 @@ import { UploadQueue } from './upload-queue.ts';
 import { type Receiver, type Slot, UploadWindow } from './upload-window.ts';
 import type { UserShares } from './user-shares.ts';
 
-/** An offer nobody answered for this long is withdrawn. */
+/** An offer without a response is withdrawn after this long. */
 const OFFER_LIFETIME_MS = 10_000;
 const ALIVE_INTERVAL_MS = 500;
-/** After an endgame offer, the same receiver is not asked again for the same piece so soon … */
+/** The minimum interval between endgame offers of the same piece to one receiver. */
 const ENDGAME_PIECE_PAUSE_MS = 100;
-/** … and not for another: an idle node must not chatter at the pace of the link. */
+/** The minimum interval between any endgame offers to one receiver, so that an idle node does not flood it. */
 const ENDGAME_PAUSE_MS = 5;
-/** If an unseen seeder sent fresh pieces within this time, ours wait for the answer to their offer. */
+/** If an unseen seeder sent fresh pieces within this time, ours wait for the response to their offer. */
 const RIVAL_MS = 2_000;
 
 export class Uploader {
@@ -80,7 +80,7 @@ export class Uploader {
     this.givenFresh.noteHave(piece);
   }
 
-  /** A receiver has or gets this piece. Called before it is counted. */
+  /** Detects another seeder from a receiver's `have` or `getting`. Call it before the notification is counted. */
   onNotification(id: NeighbourId, piece: number): void {
     const isFresh = this.core.table.rarityOf(piece) === 0 && !this.givenFresh.has(piece);
     if (isFresh && this.window.receivers.has(id) && this.core.table.servable.has(piece)) {
@@ -88,7 +88,7 @@ export class Uploader {
     }
   }
 
-  /** Returns false if the message is invalid. */
+  /** Queues an accepted piece. Returns false if the message is invalid. */
   onAccept(id: NeighbourId, accept: AcceptMessage): boolean {
     const receiver = this.window.receivers.get(id)!;
     const { ranges } = accept;
@@ -96,7 +96,8 @@ export class Uploader {
     if (piece === null || !areRangesValid(ranges, blockCount(this.core.geometry, piece))) return false;
     const offered = receiver.slots.get(accept.offered);
     if (offered) this.window.noteAnswer(offered);
-    // The receiver chose another piece. It may have been offered too, and crossed the answer: then the receiver ignores that offer.
+    // The receiver chose another piece. An offer of that piece may have crossed this accept, and the receiver then
+    // ignores that offer.
     if (offered && piece !== accept.offered) {
       if (offered.isFresh) this.rivalAtMs = this.core.nowMs;
       this.refuse(offered);
@@ -122,7 +123,10 @@ export class Uploader {
     this.refuse(slot);
   }
 
-  /** `got` (the receiver has every block) or `cancel` (it has them from elsewhere, or wants them no more). */
+  /**
+   * Frees a slot on `got` (the receiver has every block) or `cancel` (it has them from elsewhere, or no longer wants
+   * them).
+   */
   onDone(id: NeighbourId, piece: number, isGot: boolean): void {
     const slot = this.window.receivers.get(id)!.slots.get(piece);
     if (!slot) return;
@@ -136,7 +140,7 @@ export class Uploader {
     if (slot) this.queue.noteSent(slot);
   }
 
-  /** The piece cannot be read: nobody gets it from here any more. */
+  /** Withdraws an unreadable piece from all receivers, and stops offering it. */
   onFailed(piece: number): void {
     this.core.table.setUnservable(piece);
     for (const receiver of this.window.receivers.values()) {
@@ -174,7 +178,7 @@ export class Uploader {
     }
   }
 
-  /** Offers while the window has room, and sends. */
+  /** Fills the window with offers, and starts uploads. */
   work(): void {
     this.fillWindow();
     this.queue.pump(!this.hasRival());
@@ -206,7 +210,10 @@ export class Uploader {
     if (offer) this.offer(offer.receiver, { piece: offer.piece, count: 1 }, true);
   }
 
-  /** In order while nobody else gives out fresh pieces: two seeders in order would give out the same ones. */
+  /**
+   * Returns the next fresh piece in file order, or null for random order if there is another seeder: two seeders in
+   * order would send the same pieces.
+   */
   private freshFrom(): number | null {
     return this.core.table.mine.complete && !this.hasRival() ? this.freshNext : null;
   }
@@ -237,7 +244,10 @@ export class Uploader {
     this.offersSent++;
   }
 
-  /** What it gets from here it is getting, however long that takes: a limited link needs longer than `getting` is believed. */
+  /**
+   * Renews the `getting` of pieces in flight from this node, since a rate-limited upload may outlast
+   * GETTING_LIFETIME_MS.
+   */
   private keepGetting({ neighbour, slots }: Receiver): void {
     const { table, nowMs } = this.core;
     for (const piece of slots.keys()) {
@@ -258,7 +268,10 @@ export class Uploader {
     return !receiver.slots.has(piece) && (receiver.endgamePause.get(piece) ?? 0) <= this.core.nowMs;
   }
 
-  /** The receiver has the piece or gets it elsewhere: it counts as getting it, for a while. */
+  /**
+   * Frees a refused slot. The receiver has the piece or gets it elsewhere, so it counts as getting the piece for a
+   * while.
+   */
   private refuse(slot: Slot): void {
     this.undoFresh(slot);
     this.core.table.markGetting(slot.receiver.neighbour, slot.piece, this.core.nowMs);
@@ -291,7 +304,7 @@ function isWaiting(slot: Slot): boolean {
   return slot.state === 'queued' || slot.state === 'running';
 }
 
-/** Ascending, disjoint, within the piece. */
+/** Reports whether the ranges are ascending, disjoint and within the piece. */
 function areRangesValid(ranges: readonly BlockRange[], blocks: number): boolean {
   let next = 0;
   for (const { first, count } of ranges) {

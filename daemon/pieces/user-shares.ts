@@ -13,7 +13,7 @@ const DEBT_MAX = 16;
 export class UserFiles {
   private readonly counts = new Map<string, number>();
 
-  /** 0: none. */
+  /** Returns the number of files that the user is fetching. */
   of(userId: string): number {
     return this.counts.get(userId) ?? 0;
   }
@@ -72,7 +72,7 @@ export class UserShares {
     this.shares.get(userId)!.served += bytes * this.files.of(userId);
   }
 
-  /** Those whose user is not ahead of the least served user among them by more than some pieces of this size. */
+  /** Returns the candidates whose user is at most LEAD_MAX pieces ahead of the least served user among them. */
   fair<T>(candidates: readonly T[], userOf: (candidate: T) => string, pieceBytes: number): T[] {
     if (candidates.length === 0 || this.isBalanced()) return [...candidates];
     const userIds = new Set(candidates.map(userOf));

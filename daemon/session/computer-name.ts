@@ -12,8 +12,8 @@ export function computerName(): string {
 }
 
 /**
- * Tells the trackers the name and the release once for each login, and again when either has changed. After a failure, and while the
- * trackers are too old for the release, the next resume tries again.
+ * Reports the name and the release to the trackers once for each login, and again when either has changed. After a
+ * failure, and while the trackers are too old for the release, the next resume tries again.
  */
 export async function announceName(
   { client, settings }: { readonly client: TrackerClient; readonly settings: SettingsStore },

@@ -34,7 +34,7 @@ export class Heartbeats {
   readonly #wait: typeof nextTick;
   /** Aborted to send a heartbeat early. */
   #early = new AbortController();
-  /** As the last heartbeat's answer named it; 1 after a heartbeat without an answer. */
+  /** The pace from the last heartbeat's response; 1 after a heartbeat without a response. */
   #pace = 1;
   /** Whether the last heartbeat named a download or a shortfall, whose end the trackers must learn. */
   #hadPieces = false;
@@ -62,9 +62,10 @@ export class Heartbeats {
   }
 
   /**
+   * Sends a heartbeat, and applies its response.
    * @param epoch the presence epoch to renew.
-   * @returns false if the trackers consider this daemon offline.
-   * @throws MtError NOT_LOGGED_IN, or the reason why no tracker answered.
+   * @returns this daemon's presence, as the trackers see it.
+   * @throws MtError NOT_LOGGED_IN, or the reason why no tracker responded.
    */
   async beat(epoch: number, signal: AbortSignal): Promise<'online' | 'offline' | 'superseded'> {
     const { client, localAddresses } = this.#parts;
@@ -89,7 +90,7 @@ export class Heartbeats {
   #content(epoch: number) {
     const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
-    // While it waits to redial there is no connection, but only trackers that know the field name a pace.
+    // While the client waits to redial there is no connection, but only trackers that know `reach` report a pace.
     const tellsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
     const server = hasOwnTracker(process.env) && { is_server: true as const };
     return {

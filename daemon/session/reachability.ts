@@ -28,7 +28,7 @@ export interface Reachability {
   readonly mapping: PortMapping | null;
 }
 
-/** @param closers receives the cleanup functions. */
+/** Starts tracking addresses, port mapping and port checks. @param closers receives the cleanup functions. */
 export function trackReachability(
   { args, listenPort, client, log, onChange }: ReachabilityParts,
   closers: (() => unknown)[],

@@ -56,7 +56,7 @@ export interface SessionParts extends HeartbeatParts {
     setUser(userId: string | null): void;
     /** Whether another daemon with this identity is online in this one's place. */
     setSuperseded(isSuperseded: boolean): void;
-    /** Notifications were missed (null), or the user has left this group. */
+    /** Called when notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
   };
   readonly top?: { onMemberships(): void };
@@ -122,7 +122,10 @@ export class Session {
     if (session) this.#enter(session, null);
   }
 
-  /** @throws MtError ALREADY_LOGGED_IN if another user is; or the trackers' refusal, such as BAD_CREDENTIALS. */
+  /**
+   * Logs in with a password.
+   * @throws MtError ALREADY_LOGGED_IN if another user is; or the trackers' refusal, such as BAD_CREDENTIALS.
+   */
   login(
     userId: string,
     password: string,
@@ -147,12 +150,12 @@ export class Session {
   }
 
   /**
-   * Stops sharing at once. The trackers are told now, or later through the outbox.
-   * @throws MtError NOT_LOGGED_IN; or the reason why the trackers were not told yet.
+   * Logs out, and stops sharing at once. The trackers are notified now, or later through the outbox.
+   * @throws MtError NOT_LOGGED_IN; or the reason why the trackers were not notified yet.
    */
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#parts;
-    // One that another cluster refused is still valid in its own.
+    // A session that another cluster refused is still valid in its own cluster.
     const session = this.#current ?? settings.get('session');
     if (!session) throw notLoggedIn();
     const row = db.transaction(() => {
@@ -205,7 +208,7 @@ export class Session {
     log.info({ user: userId }, 'logged in');
   }
 
-  /** With `epoch` null, the session must first be resumed at the trackers. */
+  /** Activates a session. With `epoch` null, it must first be resumed at the trackers. */
   #enter(session: StoredSession, epoch: number | null): void {
     this.#run.abort();
     this.#run = new AbortController();
@@ -237,7 +240,7 @@ export class Session {
     this.#parts.shares.session = null;
   }
 
-  /** The trackers no longer know this session: logged out elsewhere, revoked, or replaced. */
+  /** Handles a session that the trackers no longer know: logged out elsewhere, revoked, or replaced. */
   async #endedElsewhere(session: StoredSession): Promise<void> {
     const { client, settings, log } = this.#parts;
     const cluster = client.tracker?.clusterId ?? null;
@@ -314,7 +317,7 @@ export class Session {
     this.#heartbeats.soon();
   }
 
-  /** Resumes the session from the current address, retrying until the trackers answer. */
+  /** Resumes the session from the current address, retrying until the trackers respond. */
   async #resume(signal: AbortSignal): Promise<number | null> {
     const { client, localAddresses, log } = this.#parts;
     while (!signal.aborted) {
@@ -368,7 +371,10 @@ export class Session {
     work.catch((error: unknown) => this.#parts.log.error({ err: error }, failure));
   }
 
-  /** An event takes effect even if the disk is too full to record it. It is delivered again after the next gap. */
+  /**
+   * Runs a write and tolerates a full disk, so that an event takes effect even if it cannot be recorded. It is
+   * delivered again after the next gap.
+   */
   #note(work: () => void): void {
     try {
       work();

@@ -4,12 +4,12 @@ import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
 
-/** A setting that names no usable proxy. It never quotes the setting, which may contain a password. */
+/** The reason why a proxy setting cannot be used. It never quotes the setting, which may contain a password. */
 export interface UnusableProxy {
   readonly why: string;
 }
 
-/** As in curl, the scheme is optional. @returns null for an empty text. */
+/** Parses a proxy setting. As in curl, the scheme is optional. @returns null for an empty text. */
 export function parseProxy(typed: string): URL | UnusableProxy | null {
   const text = typed.trim();
   if (text === '') return null;
@@ -25,7 +25,10 @@ export class StoredProxy {
   readonly #settings: SettingsStore;
   #stored: Setting<'proxy'>;
 
-  /** The environment counts only when it has changed, so that it does not undo `set` at each start. */
+  /**
+   * Loads the stored proxy. The environment overrides it only when the environment has changed, so that it does not
+   * undo `set` at each start.
+   */
   constructor(settings: SettingsStore, env: NodeJS.ProcessEnv) {
     this.#settings = settings;
     this.#stored = settings.get('proxy') ?? { url: '', exceptions: '', from_env: '' };
@@ -35,7 +38,7 @@ export class StoredProxy {
     const from_env = `${url} ${exceptions}`;
     if (url === '' || from_env === this.#stored.from_env) return;
     this.#stored = { url, exceptions, from_env };
-    // On a full disk, it holds until the daemon stops.
+    // On a full disk, the setting lasts until the daemon stops.
     orNull(() => settings.set('proxy', this.#stored));
   }
 
@@ -43,7 +46,12 @@ export class StoredProxy {
     return { HTTPS_PROXY: this.#stored.url, NO_PROXY: this.#stored.exceptions };
   }
 
-  /** @param address '' for none. @param login replaces one in the address. @throws MtError INVALID_ARGUMENT */
+  /**
+   * Validates and stores a proxy.
+   * @param address '' for none.
+   * @param login replaces the credentials in the address.
+   * @throws MtError INVALID_ARGUMENT
+   */
   set(address: string, login: { user: string; password: string } | null): void {
     const proxy = parseProxy(address);
     if (proxy !== null && 'why' in proxy) {

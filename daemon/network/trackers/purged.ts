@@ -1,8 +1,12 @@
-// Asks the trackers which contents were purged.
+// Queries the trackers for purged contents.
 import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
-/** @param isByMark as `by_mark`, where the trackers know it. @returns a verdict for each item. @throws MtError */
+/**
+ * Returns a purge verdict for each item, querying in batches.
+ * @param isByMark sent as `by_mark` to trackers that support it.
+ * @throws MtError
+ */
 export async function checkPurged(
   client: TrackerClient,
   group_id: string,

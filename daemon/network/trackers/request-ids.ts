@@ -6,7 +6,7 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 export class RequestIds {
   readonly #clientId: string;
   #nextSeq = 1;
-  /** Commands without a final answer. */
+  /** The sequence numbers of commands without a final response. */
   readonly #open = new Set<number>();
 
   constructor(clientId: string) {
@@ -27,7 +27,7 @@ export class RequestIds {
     return { client_id: this.#clientId, seq, acked };
   }
 
-  /** The caller has its answer, or has given up: this id is never sent again. */
+  /** Releases an id that will never be sent again, because the caller has its response or has given up. */
   release(seq: number): void {
     assert(this.#open.delete(seq));
   }

@@ -7,16 +7,19 @@ import { parseProxy, type UnusableProxy } from './proxy.ts';
 export interface Tunnel {
   /** The gateway's origin. */
   readonly url: string;
-  /** It may contain a password. */
+  /** The HTTP proxy, whose URL may contain a password. */
   readonly proxy: URL | UnusableProxy | null;
 }
 
-/** With `tunnel`, the address is the gateway's. */
+/** A way to reach a tracker. With `tunnel`, the address is the gateway's. */
 export interface Route extends Address {
   readonly tunnel?: Tunnel;
 }
 
-/** The direct route is tried beside the proxy, since a laptop keeps its setting when it leaves the proxy's network. */
+/**
+ * Returns the routes to a tunnel: through the proxy, and directly, since a laptop keeps its setting when it leaves the
+ * proxy's network.
+ */
 export function routesThrough(url: string, variables: ProxyVariables): Route[] {
   const parsed = parseHttpUrl(url);
   if (!parsed) return [];
@@ -31,7 +34,7 @@ export function addressOf({ hostname, port, protocol }: URL): Address {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (protocol === 'https:' ? 443 : 80)) };
 }
 
-/** As in curl, an exception covers its subdomains. */
+/** Returns the proxy for an address, or null. As in curl, a NO_PROXY entry covers its subdomains. */
 function proxyFor({ host, port }: Address, { HTTPS_PROXY, NO_PROXY }: ProxyVariables): Tunnel['proxy'] {
   const exceptions = NO_PROXY.toLowerCase().match(/[^\s,]+/g) ?? [];
   const covers = (exception: string): boolean => {

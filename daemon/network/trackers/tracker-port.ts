@@ -1,4 +1,4 @@
-// Implements the data plane's `TrackerPort` (transfer/ports.ts) with the tracker client and the current session.
+// Implements the data plane's `TrackerPort` (flow/ports.ts) with the tracker client and the current session.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Manifest } from '../../../codec/content/manifest.ts';
@@ -36,8 +36,8 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       (await client.read('check_holders', ofBearers(bearers), options)).standings,
     callPeer: async (file, { fingerprint, ticket, call }, options) => {
       const params = { ...ofVersion(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
-      // Two ports carry one TCP connection. Each call therefore punches from a port of its own, or it would collide with the other
-      // transfers between the same two daemons.
+      // A pair of ports carries only one TCP connection. Each call therefore punches from a port of its own, or it
+      // would collide with the other transfers between the same two daemons.
       const asked = isOpen() ? null : await client.readFromNewPort('call_peer', params, options);
       return asked ? { ...asked.answer, from: asked.local } : client.read('call_peer', params, options);
     },
@@ -72,7 +72,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
   };
 }
 
-/** As TrackerPort has it. */
+/** Reports whether this content is, or was, a version of the file. */
 export async function hasVersion(
   client: TrackerClient,
   file: FileRef,
@@ -83,7 +83,10 @@ export async function hasVersion(
   return versions.some((version) => version.size === size && Buffer.compare(version.sha1, sha1) === 0);
 }
 
-/** The version is sent only when it is set, because older trackers do not know the field. */
+/**
+ * Converts a version reference to tracker parameters. The version is sent only when it is set, because older trackers
+ * do not know the field.
+ */
 export function ofVersion({ version, manifestHash, ...file }: VersionRef) {
   if (manifestHash) return { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) };
   return { ...ofFile(file), ...(version !== undefined && { version }) };

@@ -43,7 +43,7 @@ export class ClusterTrust {
   }
 
   /**
-   * Checks the certificates of a tracker at `address` and returns its number. Learns nothing yet: see `accept`.
+   * Verifies the certificate chain of a tracker at `address` against the pinned keys. Stores nothing: see `accept`.
    * @throws MtError UNTRUSTED_CLUSTER with the fingerprint that was seen.
    */
   check(chain: readonly X509Certificate[], address: Route, nowMs: number): ReturnType<typeof verifyTrackerChain> {

@@ -4,10 +4,13 @@ import { probeTracker } from './dial-tracker.ts';
 import { TunnelRefused } from './open-tunnel.ts';
 import { routesThrough } from './routes.ts';
 
-/** As long as a tracker's dial-back, which runs meanwhile. */
+/** The probe's timeout. It equals that of a tracker's dial-back, which runs concurrently. */
 const CHECK_MS_MAX = 3_000;
 
-/** @returns null without a tunnel, or if its web server does not answer, which the check of the gateway reports. */
+/**
+ * Probes the tunnel.
+ * @returns null without a tunnel, or if its web server does not respond, which the check of the gateway reports.
+ */
 export async function checkTunnel({
   tunnels,
   identity,

@@ -113,7 +113,7 @@ export class DownloadStore {
     );
   }
 
-  /** People's downloads, oldest first. */
+  /** Returns the downloads that users started, oldest first. */
   all(): DownloadRecord[] {
     return this.#read(false);
   }
@@ -152,7 +152,7 @@ export class DownloadStore {
   }
 
   add(download: NewDownload): DownloadRecord {
-    // One whose disk is away still has its row (download/keeper-leftovers.ts).
+    // An old keeper's download whose disk is unavailable still has its row (download/keeper-leftovers.ts).
     this.#withoutFsync(this.#deleteKeepers, download.userId, download.groupId, download.fileName);
     const { lastInsertRowid } = this.#withoutFsync(
       this.#insert,
@@ -176,7 +176,7 @@ export class DownloadStore {
     return { ...download, ...blank, phase: 'downloading', id: Number(lastInsertRowid) };
   }
 
-  /** Returns the updated record. */
+  /** Updates a download, and returns the new record. */
   change(record: DownloadRecord, change: DownloadChange): DownloadRecord {
     const next = { ...record, ...change };
     this.#withoutFsync(

@@ -10,7 +10,7 @@ export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {
   readonly tree: Uint8Array | null;
   /** Unix ms. */
   readonly addedAtMs: number;
-  /** It was published as the newest version, but the trackers' answer is unknown. */
+  /** The copy was sent for publishing as the newest version, but the outcome is unknown. */
   readonly isUnanswered: boolean;
 }
 

@@ -5,7 +5,7 @@ import type { Sqlite } from './store.ts';
 export type OutboxMethod = 'share_file' | 'record_share' | 'stop_share' | 'drop_copy' | 'logout';
 
 export interface NewOutboxRow {
-  /** The session to send it under; '' means its user's next one. */
+  /** The session to send the command under; '' means its user's next session. */
   readonly session: string;
   readonly method: OutboxMethod;
   readonly userId: string;

@@ -34,9 +34,12 @@ const removedFolderSchema = v.object({
 const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,
-  /** The cluster that last accepted the session. Only that one can end it. */
+  /** The cluster that last accepted the session. Only that cluster can revoke it. */
   session_cluster: tokenSchema,
-  /** Logouts that a cluster did not know the session of. It may have been the wrong cluster, so the next other one is told too. */
+  /**
+   * Logouts whose session a cluster did not know. It may have been the wrong cluster, so they are resent to the next
+   * different cluster.
+   */
   refused_logouts: v.array(v.strictObject({ ...sessionSchema.entries, refusedBy: v.nullable(tokenSchema) })),
   /** The session's token and the computer's name, once the trackers have that name. */
   announced_name: v.string(),
@@ -48,11 +51,13 @@ const SETTINGS = {
   cluster_id: tokenSchema,
   /** The cluster's membership, as last reported by a tracker. */
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
-  /** A gateway's: the cluster that reported `members`, and the addresses that earlier clusters reported, newest first. */
+  /**
+   * For a gateway: the cluster that reported `members`, and the addresses that earlier clusters reported, newest first.
+   */
   members_source: v.strictObject({ cluster: tokenSchema, earlier: v.array(addressSchema) }),
-  /** The gateway's address, as the trackers with that key last told it. */
+  /** The gateway's URL, as the trackers with that key last reported it. */
   gateway: v.strictObject({ url: v.nullable(v.string()), cluster_key: fingerprintSchema }),
-  /** The tunnel's web address as the trackers last told it, and the last one that worked. */
+  /** The tunnel's URL as the trackers last advertised it, and the last URL that worked. */
   tunnels: v.strictObject({ told: v.nullable(v.string()), used: v.nullable(v.string()) }),
   /** The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them. */
   proxy: v.strictObject({ url: v.string(), exceptions: v.string(), from_env: v.string() }),
@@ -85,7 +90,7 @@ export class SettingsStore {
     this.#delete = db.prepare('DELETE FROM settings WHERE key = ?');
   }
 
-  /** null if it was never set, or if the stored value fails its schema. */
+  /** Returns a setting, or null if it was never set or the stored value fails its schema. */
   get<K extends SettingKey>(key: K): Setting<K> | null {
     const row = this.#get.get(key);
     if (!row) return null;

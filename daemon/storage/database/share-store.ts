@@ -21,7 +21,10 @@ export interface ServableShare {
   readonly corrupt?: Uint8Array | null;
   /** A directory's index (disk/tree/tree-index.ts). Absent or null for a file. */
   readonly tree?: Uint8Array | null;
-  /** When the group was made that it was published for (trackers/group-identity.ts). Absent or null: not known, or it came from others. */
+  /**
+   * The creation time of the group that the file was published for (trackers/group-identity.ts). Absent or null if
+   * unknown, or if the file was downloaded.
+   */
   readonly groupMadeAt?: number | null;
 }
 
@@ -106,7 +109,7 @@ export class ShareStore {
     this.#namesOf = db.prepare(`${named('shares')} UNION ALL ${named('earlier_copies')} LIMIT ${NAMES_MAX}`);
   }
 
-  /** A generator of compact records, since there may be 100,000. */
+  /** Yields all shares. The records are compact, since there may be 100,000. */
   *all(): Generator<ShareRecord> {
     const words = new Map<string, string>();
     const once = (word: string): string => getOrInsert(words, word, () => word);
@@ -155,7 +158,7 @@ export class ShareStore {
     );
   }
 
-  /** Returns the updated record. */
+  /** Updates a share, and returns the new record. */
   change(record: ShareRecord, change: ShareChange): ShareRecord {
     const next = { ...record, ...change };
     const { path, inode, sizeBytes, mtimeNs, corrupt, scrubbedAtMs, scrubNext, tree } = next;

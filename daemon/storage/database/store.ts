@@ -12,7 +12,7 @@ import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
 
 export type Sqlite = Database.Database;
 
-/** The schema of schema.sql with all migrations. */
+/** The schema version after schema.sql and all migrations. */
 const SCHEMA_VERSION = 15;
 /** The value that SQLite reports for PRAGMA synchronous = FULL. */
 const SYNCHRONOUS_FULL = 2;
@@ -23,7 +23,7 @@ const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'folders'] as con
 /** Migrations from version n to n + 1, at index n - 1. */
 const MIGRATIONS: readonly string[] = [
   // Scrubbing. scrubbed_at: when the last complete scrub ended (Unix ms; 0: never). scrub_next: the piece at which an
-  // unfinished scrub resumes. rotten: a bitfield of corrupt pieces, or null.
+  // unfinished scrub resumes. The third column is a bitfield of corrupt pieces, or null.
   `ALTER TABLE shares ADD COLUMN scrubbed_at INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE shares ADD COLUMN scrub_next INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE shares ADD COLUMN rotten BLOB;`,
@@ -118,7 +118,8 @@ const MIGRATIONS: readonly string[] = [
      PRIMARY KEY (user_id, group_id, directory, path),
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
    ) STRICT, WITHOUT ROWID;`,
-  // 1 if it was published as the newest version but no answer arrived. It may be an edit that exists only on this disk.
+  // 1 if the copy was sent for publishing as the newest version but no response arrived. It may be an edit that exists
+  // only on this disk.
   'ALTER TABLE earlier_copies ADD COLUMN unanswered INTEGER NOT NULL DEFAULT 0;',
   // Folders. Each has a database of its own for its trees (folder/store/folder-db.ts).
   `CREATE TABLE folders (
@@ -168,7 +169,7 @@ export function openStore(path: string): Sqlite {
   return openDurably(path, migrate);
 }
 
-/** @param prepare creates or migrates the schema. */
+/** Opens a SQLite database in WAL mode with full fsync. @param prepare creates or migrates the schema. */
 export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite {
   const db = new Database(path);
   try {

@@ -5,7 +5,7 @@ import { encodeManifest, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/mani
 import { pieceSizeFor } from '../../pieces/geometry.ts';
 
 export interface Hashed {
-  /** Hex. */
+  /** The manifest's SHA-256, in hex. */
   readonly hash: string;
   readonly manifest: Uint8Array;
 }

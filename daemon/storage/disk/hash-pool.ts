@@ -3,10 +3,10 @@
 import { availableParallelism } from 'node:os';
 import { JobThread } from '../../base/system/job-thread.ts';
 
-/** The whole-file SHA-1 is sequential, so more threads would only wait for it. */
+/** The maximum number of threads. The whole-file SHA-1 is sequential, so more would only wait for it. */
 const THREADS_MAX = 4;
 
-/** `at` and `size` are bytes in `memory`; `task` identifies the file being hashed. */
+/** A hashing job. `at` and `size` are bytes in `memory`; `task` identifies the file being hashed. */
 export type HashJob =
   | { op: 'whole'; task: number; memory: SharedArrayBuffer; at: number; size: number }
   | { op: 'digest'; task: number }
@@ -23,7 +23,7 @@ export type HashJob =
   | { op: 'part'; task: number; memory: SharedArrayBuffer; at: number; size: number; last: boolean }
   | { op: 'forget'; task: number };
 
-/** Answers with a digest or hash rows, or null for a job without a result. A job's cost is bytes × hashes. */
+/** A thread that returns a digest or hash rows, or null for a job without a result. A job's cost is bytes × hashes. */
 export type HashThread = JobThread<HashJob, Uint8Array | null>;
 
 export class HashPool {
@@ -40,7 +40,7 @@ export class HashPool {
     return ++this.#taskCount;
   }
 
-  /** Started threads, least busy first. */
+  /** Starts the threads if needed, and returns them, least busy first. */
   threads(): HashThread[] {
     for (let i = 0; i < this.#size; i++)
       if (!this.#threads[i]?.isAlive)

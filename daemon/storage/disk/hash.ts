@@ -49,7 +49,10 @@ export interface PartialHash {
 export class FileHasher {
   readonly #pool: HashPool;
   readonly #queue: fastq.queueAsPromised<() => Promise<unknown>>;
-  /** Reused, because shared memory is freed only after every thread has collected garbage, which they rarely do. */
+  /**
+   * Idle buffers. They are reused, because shared memory is freed only after every thread has collected garbage, which
+   * they rarely do.
+   */
   readonly #memories: SharedArrayBuffer[] = [];
 
   /** @param atOnce files hashed at the same time; the others wait in their order. */
@@ -69,7 +72,10 @@ export class FileHasher {
       : this.#queue.push(() => this.#finish(this.begin(), request));
   }
 
-  /** For a file that is hashed in steps, one at a time and all with the same `sizeBytes`. It ends with `finish` or `forget`. */
+  /**
+   * Starts hashing a file in steps, which must run one at a time and all with the same `sizeBytes`. End with `finish`
+   * or `forget`.
+   */
   begin(): PartialHash {
     return { task: this.#pool.nextTask(), threads: this.#pool.threads(), rows: [], hashedBytes: 0 };
   }
@@ -147,7 +153,7 @@ class FileTask {
     for (let slot = SLOT_COUNT - 1; slot >= 0; slot--) this.#free.push(slot * CHUNK_SIZE);
   }
 
-  /** @returns the manifest's rows for this range, once no thread reads the memory any more. */
+  /** Hashes a range of the file. @returns the manifest's rows for it, once no thread reads the memory any more. */
   async run(startBytes: number, endBytes: number): Promise<Uint8Array> {
     this.#bytesDone = startBytes;
     const reads: Promise<void>[] = [];

@@ -53,7 +53,7 @@ export interface BasisFiles {
   readAny(into: Uint8Array, position: number): Promise<void>;
 }
 
-/** The hard-linked files by path, with their stat data from before the link. */
+/** The hard-linked files by path, with their stat data from before hard-linking. */
 export type HardLinked = ReadonlyMap<string, BigInt64Array>;
 
 /** The sources of the bytes: the part file and the basis. */
@@ -70,6 +70,7 @@ export interface MakeCall {
 }
 
 /**
+ * Creates a tree's directories and files in `staging`.
  * @param list `position` is the content offset of the first file's bytes. `mode` is that of a newly created directory,
  * from which the mode of new files is derived.
  * @returns the files that are now hard-linked to the basis.
@@ -106,7 +107,10 @@ export async function makeEntries(
   return linked;
 }
 
-/** A file is not linked if the file system refuses, or if its mode differs from that of a new file. */
+/**
+ * Hard-links identical files from the basis. A file is skipped if the file system refuses, or if its mode differs from
+ * that of a new file.
+ */
 async function linkBasisFiles(
   basisFiles: BasisFiles,
   staging: DirectoryHandle,
@@ -137,7 +141,9 @@ async function linkBasisFiles(
   return linked;
 }
 
-/** A copy-on-write clone, which few file systems support. */
+/**
+ * Tries a copy-on-write clone of an identical basis file, which few file systems support. Returns whether it succeeded.
+ */
 async function cloneBasisFile(
   basisFiles: BasisFiles | null,
   staging: DirectoryHandle,

@@ -1,12 +1,13 @@
 // Assigns the hashing and writing of received pieces to threads, by file size. Starting a thread costs as much as
 // hashing 64 MiB (50 ms of CPU, 20 MiB of memory) and each job costs two messages, so a small file gets no thread.
 //
-//   up to 256 MiB  the main thread hashes a piece at a time (a millisecond at most), and writes it as piece-io.ts says
-//   up to 512 MiB  one thread verifies and writes; the main thread, which has less to do, follows with the SHA-1 of the whole file
-//   beyond         one thread verifies and writes, one follows, so that the whole hash never holds up the pieces
+// - Up to 256 MiB, the main thread hashes a piece at a time (a millisecond at most), and writes it (piece-io.ts).
+// - Up to 512 MiB, one thread verifies and writes, and the main thread computes the whole-file SHA-1.
+// - Beyond that, a second thread computes the whole-file SHA-1, so that it never holds up the pieces.
 //
-// While the verifying thread is behind, the main thread verifies some pieces itself: without SHA instructions, one core is the limit.
-// A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the main thread verifies.
+// While the verifying thread is behind, the main thread verifies some pieces itself: without SHA instructions, one core
+// is the limit. A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the
+// main thread verifies.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RUN_PIECES_MAX } from '../../../codec/limits.ts';
 import { JobThread } from '../../base/system/job-thread.ts';
@@ -23,7 +24,10 @@ const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 const BEHIND_BYTES = 12 * MIB;
 /** The most that the main thread takes over at once, since it blocks the event loop. */
 const TAKEN_OVER_BYTES_MAX = 4 * MIB;
-/** Enough to keep the thread busy. Further pieces of readers are left to the main thread. */
+/**
+ * The maximum number of pending `match` jobs: enough to keep the thread busy. The main thread hashes readers' further
+ * pieces.
+ */
 const MATCHES_MAX = 8;
 
 type OnAnswer = (answer: PieceAnswer) => void;
@@ -32,7 +36,7 @@ type OnAnswer = (answer: PieceAnswer) => void;
 interface Lane {
   /** Prepares for jobs. */
   start(): void;
-  /** @param io the I/O strategy on the main thread; asynchronous by default. */
+  /** Queues a job. @param io the I/O strategy on the main thread; asynchronous by default. */
   post(job: PieceJob, onAnswer: OnAnswer, io?: PieceIo): void;
   close(): Promise<void>;
 }
@@ -79,7 +83,7 @@ class ThreadLane implements Lane {
   #thread: JobThread<PieceJob[], PieceAnswer[]> | null = null;
   readonly #unposted: { readonly job: PieceJob; readonly onAnswer: OnAnswer }[] = [];
   #isClosed = false;
-  /** Unanswered jobs. */
+  /** The number of pending jobs. */
   jobCount = 0;
 
   constructor(memory: SharedArrayBuffer, onCrash: (error: Error) => void) {
@@ -132,7 +136,9 @@ export interface Follower {
   readonly algorithm: HashAlgorithm;
   readonly lane: Lane;
 }
-/** `position` and `size` locate the piece in the file, in bytes. `mark` is the offset of its byte in the resume map. */
+/**
+ * A piece's location: `position` and `size` in the file, in bytes, and the offset of its state byte in the resume map.
+ */
 export interface PiecePlace {
   readonly position: number;
   readonly size: number;
@@ -186,7 +192,8 @@ export class PieceDisk {
   }
 
   /**
-   * Whether the bytes have this hash, by the verifying thread. It hashes a copy, so the caller must not change them meanwhile.
+   * Checks on the verifying thread whether the bytes have this hash. It hashes a copy, so the caller must not change
+   * them meanwhile.
    * @returns null if no slot is free, or the thread is behind or works for a download, whose disk may hang.
    */
   match(bytes: Uint8Array, sha256: Uint8Array): Promise<boolean> | null {
@@ -255,7 +262,7 @@ export class PieceDisk {
     lane.post(job, this.#counted(slot ? part.size : 0, onAnswer), io);
   }
 
-  /** Returns the final hash and releases the follower. */
+  /** Computes the final digest, and releases the running hash. */
   digest({ id, lane }: Follower, onAnswer: OnAnswer): void {
     lane.post({ op: 'digest', follower: id }, onAnswer);
   }

@@ -18,7 +18,7 @@ import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
 import { readTreeIndex } from './tree/tree-index.ts';
 import { TreeSource } from './tree/tree-source.ts';
 
-/** Power loss costs at most what was verified in this time (resume.ts). */
+/** The interval of background flushes. A power loss costs at most what was verified in this time (resume.ts). */
 export const SYNC_INTERVAL_MS = 2_000;
 /** With `writesBack`, a flush also begins after this many new bytes. An SSD writes them in less than 0.1 s. */
 const WRITE_BACK_BYTES = 32 * 1024 * 1024;
@@ -44,7 +44,7 @@ export class PieceFile {
   #referencedContent: ReferencedContent | null = null;
   #syncTimer: NodeJS.Timeout | null = null;
   #syncing: Promise<void> | null = null;
-  /** Written since the latest flush began. */
+  /** The bytes written since the latest flush began. */
   #newBytes = 0;
   /** The error of a failed flush, which every later one repeats. */
   #flushError: unknown = null;
@@ -171,7 +171,7 @@ export class PieceFile {
     return new Uint8Array(pieceSha256(this.content.manifest, piece));
   }
 
-  /** The worker wrote and marked this piece. */
+  /** Records that a worker wrote and marked this piece. */
   noteWritten(piece: number): void {
     this.#map?.noteWritten(piece);
     this.#newBytes += this.content.manifest.pieceSize;
@@ -232,7 +232,7 @@ export class PieceFile {
     await reading.finally(() => this.release());
   }
 
-  /** As `read`. @returns whether it succeeded. */
+  /** Like `read`, but returns whether it succeeded instead of throwing. */
   async tryRead(into: Uint8Array, position: number): Promise<boolean> {
     return (await this.read(into, position).catch(() => false)) !== false;
   }
@@ -290,12 +290,12 @@ export class PieceFile {
     return await this.#file.stat({ bigint: true });
   }
 
-  /** null if the file system does not report them, or the file was just closed. */
+  /** Returns the file's attributes, or null if the file system does not report them or the file was just closed. */
   async attributes(): Promise<FileAttributes | null> {
     return await this.stat().then(attributesOf, () => null);
   }
 
-  /** Everything written so far survives a power loss when this returns. */
+  /** Flushes the file. Everything written so far survives a power loss when this returns. */
   async sync(): Promise<void> {
     while (this.#syncing) await this.#syncing;
     this.#syncing = this.#syncNow().finally(() => {

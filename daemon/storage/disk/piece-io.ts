@@ -14,7 +14,10 @@ const PAUSE_FACTOR = 20;
 /** After this long without a read, the disk may have to spin up, so the next read uses the thread pool. */
 const IDLE_MS = 1_000;
 
-/** Each method makes one call and returns the number of bytes transferred. @throws NodeJS.ErrnoException */
+/**
+ * An I/O strategy. Each method makes one call and returns the number of bytes transferred.
+ * @throws NodeJS.ErrnoException
+ */
 export interface PieceIo {
   /** The size of one read when data is read back for hashing. */
   readonly readSize: number;

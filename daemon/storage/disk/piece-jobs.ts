@@ -7,8 +7,8 @@ import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { PieceIo } from './piece-io.ts';
 
 /**
- * `at` is an offset in shared memory and `position` one in the file. `map` and `mark` are the resume map's descriptor
- * and the piece's offset in it.
+ * A job on received data. `at` is an offset in shared memory and `position` an offset in the file. `map` and `mark` are
+ * the resume map's descriptor and the piece's offset in it.
  */
 export type PieceJob =
   | {
@@ -37,7 +37,7 @@ export type PieceJob =
   | { op: 'digest'; follower: number };
 export type HashAlgorithm = 'sha1' | 'sha256';
 
-/** `ok` false without an error: the hash did not match, or the file was too short. */
+/** A job's result. `ok` false without an error means that the hash did not match, or the file was too short. */
 export interface PieceAnswer {
   ok: boolean;
   digest?: Uint8Array;
@@ -55,7 +55,7 @@ export class PieceJobs {
     this.#memory = new Uint8Array(memory);
   }
 
-  /** Never throws: disk errors go into the answer. */
+  /** Runs a job. Never throws: disk errors go into the result. */
   async answer(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
     try {
       return await this.#perform(job, io);
@@ -120,7 +120,7 @@ export class PieceJobs {
     }
   }
 
-  /** Returns false if the file ends early. */
+  /** Reads a range of a file into a hash. Returns false if the file ends early. */
   async #readThrough(io: PieceIo, { fd, size, position }: { fd: number; size: number; position: number }, hash: Hash) {
     for (let done = 0; done < size; ) {
       const { readSize } = io;

@@ -1,4 +1,4 @@
-// The worker thread for received pieces. It runs the jobs of disk/piece-jobs.ts in order and answers each.
+// The worker thread for received pieces. It runs the jobs of disk/piece-jobs.ts in order and posts their results.
 import { parentPort, workerData } from 'node:worker_threads';
 import { yieldToMain } from '../../../codec/system/process/processes.ts';
 import { BLOCKING } from './piece-io.ts';

@@ -27,7 +27,7 @@ export class ReadHasher {
     this.#disk = disk;
   }
 
-  /** @throws what `read` throws. */
+  /** Reads a range, and adds it to a running hash. @throws what `read` throws. */
   async add(
     follower: Follower,
     { position, size }: { position: number; size: number },

@@ -88,8 +88,8 @@ function hasMapSize(size: number, pieceCount: number): boolean {
 }
 
 /**
- * The verified pieces that must be hashed again, because the file that was found may be a different one.
- * @param bytes of a map, as `readMap` takes them.
+ * Returns the verified pieces that must be hashed again, because the file that was found may be a different file.
+ * @param bytes the map's content.
  */
 export function doubtful(bytes: Buffer, verified: readonly number[], found: Owner): number[] {
   const end = bytes.length - OWNER_SIZE;
@@ -205,7 +205,7 @@ export class ResumeMap {
     return MAP_HEADER_SIZE + piece;
   }
 
-  /** Pieces that are marked now. */
+  /** Returns the pieces that are marked as written or durable. */
   async marked(): Promise<number[]> {
     const marks = Buffer.alloc(this.#content.pieceCount);
     await this.#file.read(marks, 0, marks.length, MAP_HEADER_SIZE);
@@ -223,7 +223,7 @@ export class ResumeMap {
     for (const piece of pieces) this.noteWritten(piece);
   }
 
-  /** The worker has marked this piece. */
+  /** Records that a worker has marked this piece, which the next sync makes durable. */
   noteWritten(piece: number): void {
     this.#unsynced.push(piece);
   }
@@ -257,7 +257,7 @@ export class ResumeMap {
     await this.#mark(pieces, SYNCED);
   }
 
-  /** Writes only the ranges of these pieces, since the worker marks others concurrently. */
+  /** Sets the state of these pieces. It writes only their ranges, since the worker marks others concurrently. */
   async #mark(some: readonly number[], mark: number): Promise<void> {
     const pieces = some.toSorted((a, b) => a - b);
     for (let from = 0; from < pieces.length; ) {

@@ -8,8 +8,9 @@ import assert from 'node:assert';
 export const SLOT_SIZE_MAX = 1024 * 1024;
 const SLOT_SIZE_MIN = 64 * 1024;
 /**
- * 64 slots of the largest size, so that many slow sources with one partial piece each leave room for fast ones. A fast
- * source's use is bounded by the disk backlog (piece-receiver.ts), and untouched pages cost nothing.
+ * The pool's size: 64 of the largest slots, so that many slow sources with one partial piece each leave capacity for
+ * fast sources. A fast source's use is bounded by the disk backlog (piece-receiver.ts), and untouched pages cost
+ * nothing.
  */
 export const SLOTS_BYTES_MAX = 64 * SLOT_SIZE_MAX;
 

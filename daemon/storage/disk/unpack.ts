@@ -40,7 +40,7 @@ export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<
 export interface Unpacked {
   /** The index of its files (tree-index.ts), encoded. */
   readonly index: Uint8Array;
-  /** Files that it shares with the basis, and what they were when it was whole: rows as tree-thread.ts has them. */
+  /** The files that are hard-linked with the basis, and their stat rows (tree-thread.ts) at the end of unpacking. */
   readonly linked: { readonly paths: readonly string[]; readonly stats: BigInt64Array };
 }
 
@@ -140,7 +140,7 @@ export async function moveTreeIntoPlace(staging: Staging, finalName: string): Pr
   }
 }
 
-/** @throws MtError DESTINATION_EXISTS */
+/** Checks that nothing exists at the destination. @throws MtError DESTINATION_EXISTS */
 export async function requireFree(destination: string): Promise<void> {
   if (await lstat(destination).catch(() => null)) throw treeDestinationExists(destination);
 }
@@ -175,7 +175,10 @@ function indexOf(document: Uint8Array, paths: readonly string[], stats: BigInt64
   return encodeTreeIndex(document, found);
 }
 
-/** @throws BasisChanged when somebody wrote to a file after it was linked. */
+/**
+ * Indexes the unpacked directory, and checks its hard-linked files.
+ * @throws BasisChanged if one was written to after hard-linking.
+ */
 async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: HardLinked): Promise<Unpacked> {
   const paths = filesIn(document);
   const stats = await statAll(root, paths);
@@ -214,7 +217,7 @@ export async function syncTree(root: DirectoryHandle, tree: Tree): Promise<void>
   if (!(await syncWholeDisk(root.path))) await syncEach(root, tree);
 }
 
-/** Two at once, which leaves I/O threads for transfers. */
+/** Flushes every entry, two at a time, which leaves I/O threads for transfers. */
 async function syncEach(root: DirectoryHandle, tree: Tree): Promise<void> {
   const paths = tree.entries.filter(({ kind }) => HAS_DIRECTORY_SYNC || kind !== 'directory').map(({ path }) => path);
   if (HAS_DIRECTORY_SYNC) paths.push('.');

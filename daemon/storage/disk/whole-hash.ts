@@ -39,7 +39,10 @@ export class WholeHash {
     this.#readOn();
   }
 
-  /** @param done releases the slot. Called at once if the slot is not needed. */
+  /**
+   * Adds a verified piece: from its slot if it is next in order, otherwise later from the file.
+   * @param done releases the slot. Called at once if the slot is not needed.
+   */
   onVerified(piece: number, slot: Slot | null, done: () => void): void {
     this.#verified[piece] = 1;
     // Referenced pieces are added in several steps, which must not be interleaved.

@@ -15,7 +15,7 @@ import { type IndexedFile, readTreeIndex } from '../disk/tree/tree-index.ts';
 import type { Holder, LocalCopy, Place } from './holder.ts';
 import { readRange } from './read-range.ts';
 
-/** Files that are read for one content. Those whose path fits its name come first. */
+/** The maximum number of files read for one content. Those whose path fits its name come first. */
 const CANDIDATES_MAX = 64;
 /** Every download searches, so the indexes stay in memory while downloads follow each other. */
 const INDEXES = { maxSize: 4 * TREE_ENTRIES_MAX, ttl: 30_000, ttlAutopurge: true, updateAgeOnGet: true };
@@ -27,7 +27,7 @@ interface Member extends Place {
 
 export class BundleSearch {
   readonly #holders: readonly Holder[];
-  /** By the bundle's path. */
+  /** Cached indexes, by the bundle's path. */
   readonly #indexes = new LRUCache<string, { tree: Uint8Array; bySize: Map<number, IndexedFile[]> }>(INDEXES);
   /** The SHA-256 of the pieces that were read, by position and size, so that files of one size are read once for all contents. */
   readonly #hashes = new WeakMap<IndexedFile, Map<string, Buffer>>();
@@ -51,7 +51,10 @@ export class BundleSearch {
     return [...named, ...others].slice(0, CANDIDATES_MAX);
   }
 
-  /** The candidates whose first and last piece match. A whole large file would take too long for a read of one range. */
+  /**
+   * Yields the candidates whose first and last piece match. Hashing a whole large file would take too long for a read
+   * of one range.
+   */
   async *find(wanted: FileRef, manifest: Manifest): AsyncGenerator<LocalCopy> {
     const { size, pieceSize, pieceCount, treeSize } = manifest;
     if (treeSize !== undefined || size === 0) return;

@@ -1,5 +1,5 @@
-// The one lookup by content: where does this computer have these bytes? It asks every holder. A holder only knows what it last saw, so whoever
-// receives the bytes still verifies them. Questions about a name, such as what a download may replace, are not answered here.
+// The single lookup of local copies by content hash, across all holders. A holder only knows what it last saw, so
+// whoever receives the bytes still verifies them. Lookups by name, such as what a download may replace, are elsewhere.
 
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -14,7 +14,7 @@ import type { Claim, ContentKey, Holder, LocalCopy, Place, Purpose } from './hol
 const TRIED_MAX = 8;
 
 export class Copies {
-  /** For this user only. */
+  /** Searches inside bundles, for this user only and never for peers. */
   readonly inBundles: BundleSearch;
   readonly #holders: readonly Holder[];
 
@@ -23,7 +23,7 @@ export class Copies {
     this.inBundles = new BundleSearch(holders);
   }
 
-  /** Every copy, without touching the disk. Those with corrupt pieces come last. */
+  /** Yields every copy, without touching the disk. Those with corrupt pieces come last. */
   *find(content: ContentKey, purpose: Purpose): Generator<LocalCopy, undefined> {
     const damaged: LocalCopy[] = [];
     for (const holder of this.#holders) {
@@ -46,8 +46,8 @@ export class Copies {
   }
 
   /**
-   * For this user, who takes each piece from the first copy that has it right: those that are unchanged on the disk, then files inside bundles,
-   * then changed ones, since most of their pieces may still match.
+   * Yields the copies for this user's reads, which take each piece from the first copy that verifies. Unchanged copies
+   * come first, then files inside bundles, then changed copies, since most of their pieces may still match.
    * @param content bundles are searched only with its name and its encoded manifest.
    */
   async *sources(content: ContentKey & { readonly manifest?: Uint8Array }): AsyncGenerator<LocalCopy, undefined> {
@@ -88,14 +88,14 @@ export class Copies {
     }
   }
 
-  /** Fresh proof for another daemon. */
+  /** Reports for each claim whether a holder has the copy now, as fresh proof for another daemon. */
   confirm(groupId: string, claims: readonly Claim[]): boolean[] {
     const answers = this.#holders.map((holder) => holder.confirm?.(groupId, claims));
     return claims.map((_, index) => answers.some((answer) => answer?.[index] === true));
   }
 }
 
-/** @throws MtError OVERLOADED */
+/** Opens a copy for reading, or returns why it is unusable. @throws MtError OVERLOADED */
 export async function openCopy(
   { manifestHash }: ContentKey,
   copy: LocalCopy,

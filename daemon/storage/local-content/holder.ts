@@ -29,13 +29,15 @@ export interface LocalCopy extends Place {
   readonly within: { readonly root: string; readonly relative: string } | null;
   /** A bitfield of the pieces that a scrub found corrupt. */
   readonly corrupt?: Uint8Array | null;
-  /** Encoded. Loaded on demand, since a batch needs none. */
+  /** Loads the encoded manifest. This is done on demand, since a batch needs none. */
   manifest(): Uint8Array | null;
-  /** Tells the holder that the disk no longer has what this record describes. */
+  /** Notifies the holder that the disk no longer has what this record describes. */
   report(state: 'missing' | 'changed'): void;
 }
 
-/** A copy that a daemon is asked to confirm. A file of another name does not count, because its user may edit it. */
+/**
+ * A copy that a daemon is requested to confirm. A file of another name does not count, because its user may edit it.
+ */
 export interface Claim {
   /** Manifest hash, in hex. */
   readonly hash: string;
@@ -49,8 +51,8 @@ export interface Holder {
   /** The group's directories that were shared as one item, for this user. */
   bundles?(groupId: string): Iterable<Place>;
   /**
-   * Fresh proof: whether the disk has each copy now. Another computer deletes its own copy on the answer, so only a holder that has
-   * undertaken to keep the group's files has this method.
+   * Reports whether the disk has each copy now (fresh proof). Another computer deletes its own copy on this result, so
+   * only a holder that has undertaken to keep the group's files has this method.
    */
   confirm?(groupId: string, claims: readonly Claim[]): boolean[];
 }

@@ -1,7 +1,7 @@
 // Reads a part of a local file whose caller verifies the bytes.
 import { constants, open } from 'node:fs/promises';
 
-/** @returns null if it is no regular file, is shorter, or cannot be read. */
+/** Reads exactly `size` bytes. @returns null if the path is no regular file, is shorter, or cannot be read. */
 export async function readRange(path: string, position: number, size: number): Promise<Buffer | null> {
   try {
     // O_NONBLOCK: a named pipe may have taken the file's place.

@@ -10,7 +10,7 @@ import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 
 export interface Choice {
-  /** null if the trackers did not have to be asked. */
+  /** The located version; null if the trackers did not have to be queried. */
   readonly wanted: Found | null;
   readonly standing: VersionStanding;
   /** Whether this daemon may have it already. */
@@ -19,7 +19,7 @@ export interface Choice {
   readonly earlier: EarlierCopy | null;
 }
 
-/** @throws MtError as `locate` */
+/** Resolves a request to a version, and relates it to the local copy. @throws MtError as `locate` */
 export async function chooseVersion(
   ports: Pick<DataPlanePorts, 'shares' | 'trackers'>,
   file: FileRef,
@@ -46,7 +46,10 @@ export async function chooseVersion(
   return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
 }
 
-/** It may also be an unrelated file of the same name, as after a removal that this daemon has missed. */
+/**
+ * Reports whether the local copy is a version of the located file. It may be an unrelated file of the same name, as
+ * after a removal that this daemon has missed.
+ */
 async function isVersionOf(copy: ServableShare, { file }: LocatedFile, wasVersion: Promise<boolean>): Promise<boolean> {
   if (Buffer.compare(copy.manifestHash, file.manifest_hash) === 0) return true;
   if ((file.version ?? 1) === 1) return false;

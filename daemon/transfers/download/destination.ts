@@ -25,10 +25,9 @@ export interface EarlierCopy {
 }
 
 /**
- * Resolves the destination. Symbolic links in the path to its directory are followed once, unless other users could
- * have planted them.
- * @param asked an existing directory, in which the file gets its base name, or a file's path. A trailing slash means a
- * directory, which is created if needed.
+ * Resolves the destination that a user typed: an existing directory, in which the file gets its base name, or a file's
+ * path. A trailing slash means a directory, which is created if needed. Symlinks in the path to the directory are
+ * followed once, unless other users could have planted them.
  * @param earlier a copy that may be replaced.
  * @returns a destination whose directory handle the caller closes.
  * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
@@ -41,7 +40,7 @@ export async function resolveDestination(
 ): Promise<Destination> {
   if (/[/\\]$/.test(asked)) await makeDirectory(asked);
   const found = await statOrNull(asked, stat);
-  // If `asked` names the earlier copy of a directory, it is the destination itself, not its parent.
+  // If the typed path names the earlier copy of a directory, it is the destination itself, not its parent.
   const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
   const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
   const directory = await DirectoryHandle.named(dirname(path)).catch(failAt(path));

@@ -53,7 +53,7 @@ export class Download {
 
   /**
    * @param bytesKnown the verified bytes according to the resume map.
-   * @param located the trackers' answer, if the caller already has one.
+   * @param located the trackers' response, if the caller already has one.
    */
   constructor(context: DownloadContext, record: DownloadRecord, bytesKnown: number, located: LocatedFile | null) {
     this.#context = context;
@@ -102,7 +102,7 @@ export class Download {
     await this.#flushing;
   }
 
-  /** The user's pause: verified pieces are kept, and served while this daemon runs. */
+  /** Pauses on the user's command. Verified pieces are kept, and served while this daemon runs. */
   pause(): void {
     const { phase } = this.record;
     if (phase === 'downloading' || phase === 'paused') this.#halt({ reasonCode: null, reason: null });
@@ -123,7 +123,7 @@ export class Download {
     else this.resume();
   }
 
-  /** Cancels it and deletes what was fetched. A finished file is kept. */
+  /** Cancels the download and deletes what was fetched. A finished file is kept. */
   async cancel(): Promise<void> {
     const wasActive = this.isActive;
     this.#isStopped = true;
@@ -142,7 +142,7 @@ export class Download {
     this.#then(() => this.#close());
   }
 
-  /** Fails it for good: records the reason and deletes its files. */
+  /** Fails the download permanently: records the reason and deletes its files. */
   #fail(error: MtError): void {
     if (!this.isActive) return;
     this.#state.logError(error);
@@ -152,7 +152,7 @@ export class Download {
     this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
   }
 
-  /** Called when the group's epoch has risen. */
+  /** Renews the ticket after the group's epoch has risen. */
   renewTicket(): void {
     this.#open?.renewTicket();
   }
@@ -175,7 +175,7 @@ export class Download {
     this.sourcelessSinceMs = hasSource ? null : (this.sourcelessSinceMs ?? performance.now());
   }
 
-  /** Why it is stalled; null if it is not. */
+  /** Returns why the download is stalled, or null. */
   reason(): StallReason | null {
     const known = reasonOf(this.record, this.#isStopped);
     return known === undefined ? (this.#open?.stallReason() ?? null) : known;
@@ -186,7 +186,7 @@ export class Download {
     return !this.#isStopped && this.isActive && !this.#state.isPausedByUser;
   }
 
-  /** Each step throws what blocks it, and is retried (#onError). */
+  /** Advances the download from its recorded state. A step that is blocked throws, and is retried (#onError). */
   async #run(takesAnything = false): Promise<void> {
     if (!this.isDue) return;
     if (this.#state.isWithdrawn) {
@@ -342,7 +342,7 @@ export class Download {
     const { ports, mapPath } = this.#context;
     await this.#close();
     ports.shares.giveUp(this.record, this.record.manifestHash);
-    // A different file is at its path.
+    // After PATH_NOT_FOUND, a different file may be at the part's path.
     if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
     await discardStaging(this.record);
     await rm(mapPath(this.record), { force: true });

@@ -136,7 +136,10 @@ export async function findChangedFile(root: string, { files }: TreeIndex): Promi
   return null;
 }
 
-/** Runs in the worker thread, since thousands of asynchronous calls would cost more than the stats themselves. */
+/**
+ * Reports whether all files match the index. It uses the worker thread, since thousands of asynchronous calls would
+ * cost more than the stats themselves.
+ */
 async function areIntact(root: string, files: readonly IndexedFile[]): Promise<boolean> {
   const directory = await DirectoryHandle.open(root).catch(() => null);
   if (!directory) return false;

@@ -12,7 +12,7 @@ import { BATCH_FILES_MAX, runTreeJob, SMALL_SIZE_MAX, TreeJobError } from './tre
 
 /** Files kept open, since several receivers read at different offsets. */
 const OPEN_MAX = 32;
-/** Fewer files are read on the main thread. */
+/** With fewer files than this, the main thread reads them itself. */
 const BATCH_FILES_MIN = 8;
 
 /** Error codes that mean the name now refers to another file, a symlink or nothing. */

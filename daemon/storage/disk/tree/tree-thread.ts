@@ -11,11 +11,14 @@ const HEAP = { maxYoungGenerationSizeMb: 4, maxOldGenerationSizeMb: 128 };
 
 /** A larger file is read and written by the caller, so that it does not block the thread. */
 export const SMALL_SIZE_MAX = 256 * 1024;
-/** Limits a job to a few milliseconds, so that readers and a finishing download can take turns. */
+/** Limits a job to a few milliseconds, so that the jobs of readers and of a finishing download interleave. */
 export const BATCH_FILES_MAX = 256;
 export const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Paths are relative to the job's directory. `stats` has one row of STATS_LENGTH numbers for each name, in order. */
+/**
+ * A batch of file operations. Paths are relative to the job's directory. `stats` has one row of STATS_LENGTH numbers
+ * for each name, in order.
+ */
 export type TreeJob =
   /**
    * Reads file ranges consecutively into `memory` from `at`. Each file must match its row in `expected`: inode, mtime
@@ -62,10 +65,13 @@ export const STATS_LENGTH = 5;
 export interface TreeAnswer {
   readonly names?: string[];
   readonly stats?: BigInt64Array;
-  /** 1 for each file that was linked. */
+  /** 1 for each file that was hard-linked. */
   readonly done?: Uint8Array;
   readonly isLeft?: boolean;
-  /** Why it ended at this path; errno, CHANGED: it is not what was expected, NOT_UTF8: its name, PLANTED: system/other-users.ts. */
+  /**
+   * The path at which the job failed, and why: an errno, CHANGED (not the expected file), NOT_UTF8 (its name) or
+   * PLANTED (system/other-users.ts).
+   */
   readonly failed?: { readonly code: string; readonly path: string };
 }
 
@@ -83,7 +89,11 @@ export class TreeJobError extends Error {
 
 let thread: JobThread<TreeJob & { root: string }, TreeAnswer> | null = null;
 
-/** @param directory must stay open until the promise settles. @throws TreeJobError */
+/**
+ * Runs a job in the worker thread, starting it if needed.
+ * @param directory must stay open until the promise settles.
+ * @throws TreeJobError
+ */
 export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Promise<TreeAnswer> {
   if (!thread?.isAlive)
     thread = new JobThread({ name: 'tree-worker', beside: import.meta.url, heap: HEAP, idleMsMax: IDLE_MS_MAX });

@@ -107,7 +107,7 @@ function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each):
   return {};
 }
 
-/** @param directory the stat data of their parent, if they are being checked for sharing. */
+/** Stats each path. @param directory the stat data of their parent, if they are being checked for sharing. */
 function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): TreeAnswer {
   const stats = new BigInt64Array(paths.length * STATS_LENGTH);
   each(paths, (path, i) => {
@@ -161,7 +161,10 @@ function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each):
   return {};
 }
 
-/** @returns whether anything was kept in it. */
+/**
+ * Removes a directory recursively, except files that changed after `since`.
+ * @returns whether anything was kept in it.
+ */
 function remove(directory: string, descent: Descent, since: bigint | null): boolean {
   const held = descent.directory(directory);
   // Even its owner cannot remove entries from a read-only directory.
