@@ -1,4 +1,4 @@
-// `mt`: wires the words, signals and broken pipes to the runner. Does nothing else.
+// `mt`: wires the arguments, signals and broken pipes to the runner. Does nothing else.
 
 import { EXIT_OF } from '../codec/errors.ts';
 import { isOutOfSpace } from '../codec/system/base/errno.ts';

@@ -12,7 +12,7 @@ import { whyWaiting } from '../render/arrivals.ts';
 /** More arrivals at once share one notification. */
 const LISTED_MAX = 3;
 const REMEMBERED_MAX = 1_000;
-/** The errors that do not pass by themselves. */
+/** The errors that are not transient. */
 const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
 const LOOSE = 'loose ';
 
@@ -25,7 +25,10 @@ export class Arrivals {
     this.#announced = orNull(() => v.parse(v.array(v.string()), JSON.parse(readFileSync(file, 'utf8')))) ?? [];
   }
 
-  /** @param top null: the daemon has not answered. @returns the notifications that are due. */
+  /**
+   * Returns the notifications that are due, and records them as announced.
+   * @param top null if the daemon has not responded.
+   */
   after(top: TopFolderStatus | null): string[] {
     if (top === null) return [];
     const { due, announced } = arrivalNotices(top, this.#announced);
@@ -36,7 +39,10 @@ export class Arrivals {
   }
 }
 
-/** @param announced as the previous call has returned it. */
+/**
+ * Returns the notifications that are due, and the new list of announced keys.
+ * @param announced the previous call's list.
+ */
 export function arrivalNotices(
   { path, state, arrived, waiting, loose }: TopFolderStatus,
   announced: readonly string[],

@@ -1,14 +1,17 @@
 import { toMtError } from '../../codec/errors.ts';
 import { BaseCommand } from '../common/base-command.ts';
 
-/** What the actions of `mt desktop` share. */
+/** The base class of the actions of `mt desktop`. */
 export abstract class DesktopCommand extends BaseCommand {
   /** What installing and uninstalling need of the command. */
   protected get context() {
     return { socket: this.socket!, signal: this.signal, timeoutMs: this.timeoutMs, warn: this.warning.bind(this) };
   }
 
-  /** For work that a file manager or a menu starts: without a terminal, its error also becomes a notification. */
+  /**
+   * Runs work that a file manager or a menu may have started. Without a terminal, its error also becomes a
+   * notification.
+   */
   protected async withErrorNotice<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();

@@ -8,7 +8,7 @@ import { asSentence } from '../../codec/text/sentence.ts';
 const SERVICE = 'org.freedesktop.Notifications';
 
 export async function showErrorNotice({ message, suggestion }: MtError): Promise<void> {
-  // There the launcher shows the output in a dialog.
+  // On Windows, the launcher shows the output in a dialog.
   if (SYSTEM === 'windows') return;
   const text = [asSentence(message), suggestion].filter(Boolean).join(' ');
   if (SYSTEM === 'macos' || findTool('notify-send')) return notify(text);

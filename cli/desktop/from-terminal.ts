@@ -1,12 +1,15 @@
 // Starts the page's background process for somebody who sets up syncing in a desktop's terminal. Without it, nothing
-// would tell them when syncing stops.
+// would notify them when syncing stops.
 import { existsSync } from 'node:fs';
 import { isAtDesktop } from '../../codec/system/desktop/session.ts';
 import type { Ask } from '../client/folders.ts';
 import { hasDocument } from '../server/files.ts';
 import { isDeclined, readKept, startWithDaemon } from './address/always.ts';
 
-/** The command has done its work already, so nothing here makes it fail. */
+/**
+ * Starts the page's process if the user is at a desktop and has not declined it. The command has already done its work,
+ * so nothing here makes it fail.
+ */
 export async function monitorIfAtDesktop(ask: Ask, socket: string, note: (text: string) => void): Promise<void> {
   const kept = readKept(socket);
   // A service runs the page, or a server runs the daemon.

@@ -5,7 +5,7 @@ import type { IconView, MenuItem, Shape } from './icon/messages.ts';
 import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
 import type { Update } from './update.ts';
 
-/** The page lists the others. */
+/** The most folders in the menu. The page lists the others. */
 const FOLDERS_LISTED_MAX = 8;
 
 const SHAPES: Readonly<Record<DesktopState, Shape>> = {
@@ -21,7 +21,7 @@ const SHAPES: Readonly<Record<DesktopState, Shape>> = {
 };
 
 interface Extras {
-  /** The daemon is late with its next answer, so "Up to date" may no longer be true. */
+  /** The daemon's next response is overdue, so "Up to date" may no longer be true. */
   readonly isStale?: boolean;
   readonly update?: Update | null;
   /** For an operator: the server's warnings. */
@@ -46,12 +46,12 @@ export function viewOf(observation: Observation, { isStale, update, serverTitles
   if (update)
     menu.push({ label: `Version ${update.version} is available`, action: { kind: 'open_url', url: update.url } });
   menu.push(null, ...pauseItems(folders), { label: 'Quit', action: { kind: 'quit' } });
-  // This computer's own standstill comes first.
+  // This computer's own stall takes precedence.
   const isOfServer = serverTitles.length > 0 && ['up_to_date', 'syncing', 'no_folder'].includes(state);
   return isOfServer ? { shape: 'warning', text: serverTitles[0]!, menu } : { shape: SHAPES[state], text, menu };
 }
 
-/** Both items, if only some folders are paused. A folder of `mt watch` cannot pause. */
+/** Returns the Pause and Resume items; both if only some folders are paused. A folder of `mt watch` cannot pause. */
 function pauseItems(folders: readonly FolderRow[]): MenuItem[] {
   return (['pause', 'resume'] as const).flatMap((kind) => {
     const meant = folders.filter(

@@ -24,9 +24,9 @@ import { foldersOf, type Observation } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
 
 const POLL_MS = 10_000;
-/** The icon says "Up to date" for at most 15 s after the daemon did. Windows may take a second to redraw it. */
+/** Limits "Up to date" on the icon to 15 s after the daemon reported it. Windows may take a second to redraw. */
 const STALE_MS = 14_000;
-/** `findUpdate` asks the server only once a day. */
+/** How often `findUpdate` runs. It queries the server only once a day. */
 const FIND_UPDATE_MS = 3_600_000;
 
 interface MonitorOptions {
@@ -84,7 +84,7 @@ export class Monitor {
       const observation = await observe(this.#ask).catch(nullOn('INTERRUPTED'));
       if (observation === null || this.#closed.signal.aborted) return;
       const isSetUp = await notices.isSetUp(observation);
-      // A newcomer's icon says that there is no folder yet.
+      // Before set-up, the icon shows that there is no folder yet.
       this.#show(isSetUp ? observation : []);
       if (isSetUp) for (const text of notices.stalls(observation, this.#awayAtMs)) this.#icon.warn(text);
       if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
@@ -106,7 +106,7 @@ export class Monitor {
     this.#staleTimer = setTimeout(show, STALE_MS, true);
   }
 
-  /** The next observation does not wait for it. */
+  /** Shows the server's warnings that are due. The poll loop does not await it. */
   async #checkServer(): Promise<void> {
     const due = await this.#server.check();
     if (this.#closed.signal.aborted) return;
@@ -120,7 +120,10 @@ export class Monitor {
     this.#update = await findUpdate(this.#ask, this.#options.daemon.socketPath);
   }
 
-  /** A daemon that was stopped on purpose has removed its socket. One that was never seen has failed to start at login. */
+  /**
+   * Restarts a daemon that has crashed, or that was never seen and so failed to start at login. A daemon that was
+   * stopped on purpose has removed its socket.
+   */
   async #restartIfCrashed(): Promise<void> {
     const socket = this.#options.daemon.socketPath;
     const hasFailed = existsSync(this.#hasSeenDaemon ? socket : startRecordsDir(process.env));
@@ -144,7 +147,7 @@ export class Monitor {
     const { daemon, page, onQuit } = this.#options;
     switch (action.kind) {
       case 'open_folder':
-        // The page says what has happened to a missing folder.
+        // The page explains what has happened to a missing folder.
         return existsSync(action.path) ? openDirectory(action.path) : this.#perform({ kind: 'open_page' });
       case 'open_page':
         return openBrowser((await launchUrlOf(page)) ?? `http://127.0.0.1:${page.port}/`);
@@ -164,7 +167,7 @@ export class Monitor {
   }
 }
 
-/** `mt server` starts and stops its own daemon. */
+/** Reports whether `mt server` is running, which starts and stops its own daemon. */
 async function isServerRunning(): Promise<boolean> {
   return (await askSupervisor().catch(nullOn())) !== null;
 }

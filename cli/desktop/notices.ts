@@ -1,4 +1,5 @@
-// Finds the notifications that an observation calls for: standstills, new conflict copies, join requests and additions to groups.
+// Finds the notifications that an observation calls for: stalls, new conflict copies, join requests and additions to
+// groups.
 import { existsSync, readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
@@ -47,7 +48,10 @@ export class Notices {
     this.#stalls = new Stalls(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
   }
 
-  /** Call it only once this computer is set up. @param awayAtMs since when the user has missed notifications, if they are back. */
+  /**
+   * Returns the stall warnings that are due. Call it only once this computer is set up.
+   * @param awayAtMs since when the user has missed notifications, if they are back.
+   */
   stalls(observation: Observation, awayAtMs: number | null): string[] {
     if (awayAtMs !== null) this.#stalls.repeatSince(awayAtMs);
     const due = this.#stalls.update(observation, Date.now());
@@ -55,7 +59,7 @@ export class Notices {
     return due;
   }
 
-  /** The other notifications. */
+  /** Returns the due notifications other than stalls. */
   async after(observation: Observation): Promise<string[]> {
     if (typeof observation === 'string') return [];
     const arrivals = this.#arrivals.after(await this.#ask('show_top_folder', {}).catch(() => null));
@@ -63,7 +67,7 @@ export class Notices {
     return [...this.#newConflicts(observation), ...ofPeople.flat(), ...arrivals];
   }
 
-  /** A newcomer on the welcome page has no daemon or no login, and nothing has stopped. */
+  /** Reports whether this computer has been set up. Before that, a missing daemon or login is not a stall. */
   async isSetUp(observation: Observation): Promise<boolean> {
     this.#hasSeenLogin ||= typeof observation !== 'string';
     if (this.#hasSeenLogin) return true;
@@ -74,13 +78,13 @@ export class Notices {
     return status !== null && status.can_move !== true;
   }
 
-  /** On a full disk this fails, and the timers go on in memory. */
+  /** Persists the long-running stalls. On a full disk this fails, and the timers go on in memory. */
   #store(): void {
     const text = JSON.stringify(this.#stalls.lasting);
     if (text !== this.#stored && orNull(() => replaceFileSync(this.#file, text)) !== null) this.#stored = text;
   }
 
-  /** Conflict copies from before the start are not announced. */
+  /** Returns a notification for each folder with new conflict copies. Those from before the start are not announced. */
   #newConflicts(folders: readonly FolderRow[]): string[] {
     const before = this.#folders;
     this.#folders = folders;

@@ -1,4 +1,4 @@
-// Asks the daemon for the state of its folders. A failure is an observation too.
+// Queries the daemon for the state of its folders. A failure is an observation too.
 import { hasCause, reasonIn } from '../../codec/causes/causes.ts';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { isMtError, nullOn } from '../../codec/errors.ts';
@@ -6,7 +6,7 @@ import { ASKS_FOR_LOCAL_NETWORK } from '../../codec/system/network/local-network
 import type { Ask } from '../client/folders.ts';
 import type { Observation } from './status.ts';
 
-/** @throws MtError INTERRUPTED */
+/** Returns the daemon's folders, or why it has not listed them. @throws MtError INTERRUPTED */
 export async function observe(ask: Ask): Promise<Observation> {
   try {
     // CANCELLED: a folder was closed during the request, as by a logout.
@@ -20,7 +20,7 @@ export async function observe(ask: Ask): Promise<Observation> {
   }
 }
 
-/** Adds a trouble to the folders that are offline because the system may be refusing the local network. */
+/** Adds a problem to the folders that are offline because the system may be refusing the local network. */
 async function withBlockedNetwork(ask: Ask, folders: readonly FolderRow[]): Promise<readonly FolderRow[]> {
   if (!ASKS_FOR_LOCAL_NETWORK || !folders.some(({ status }) => status === 'offline')) return folders;
   const { error } = (await ask('status', {})).tracker;

@@ -1,4 +1,4 @@
-// The answer of `mt desktop status`.
+// The result of `mt desktop status`.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { Ask } from '../client/folders.ts';
 import { type IconState, iconOfPage } from './address/always.ts';

@@ -8,7 +8,7 @@ export class Restarts {
   #attempts = 0;
   #attemptedMs = Number.NEGATIVE_INFINITY;
 
-  /** Call it while the daemon is down. @returns whether to try now, and counts that attempt. */
+  /** Reports whether a restart is due, and if so counts the attempt. Call it while the daemon is down. */
   take(nowMs: number): boolean {
     const waitedMs = Math.abs(nowMs - this.#attemptedMs);
     // Longer than any pause, so the daemon has run in between.

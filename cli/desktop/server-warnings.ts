@@ -1,22 +1,23 @@
-// Decides when to tell an operator of the server's warnings: once, and then daily. Advice about a policy is told once. Pure.
+// Decides when to notify an operator of the server's warnings: once, and then daily. Advice about a policy is shown
+// only once. Pure.
 import * as v from 'valibot';
 import { isPolicyAdvice, warningTitle } from '../../codec/causes/server-warnings.ts';
 import { DAY_MS, MINUTE_MS } from '../../codec/time.ts';
 import type { Health } from '../../codec/tracker/health.ts';
 
-/** These also appear while the server restarts a program, or an operator admits a group. */
+/** Warnings that also appear briefly while the server restarts a program, or an operator admits a group. */
 const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];
 const BRIEF_MS = MINUTE_MS;
-/** As long as a large upload may take to reach the store. */
+/** The delay for transient warnings: as long as a large upload may take to reach the store. */
 const PASSING_MS = 60 * MINUTE_MS;
 
-/** Times are Unix ms. */
+/** The stored state of each warning. Times are Unix ms. */
 export const knownWarningsSchema = v.array(
   v.object({ code: v.string(), isPassing: v.boolean(), sinceMs: v.number(), announcedMs: v.nullable(v.number()) }),
 );
 export type KnownWarning = v.InferOutput<typeof knownWarningsSchema>[number];
 
-/** @returns what to remember, and the notifications that are due. */
+/** Merges the current warnings into the known ones. @returns the new state, and the notifications that are due. */
 export function announceWarnings(
   before: readonly KnownWarning[],
   warnings: Health['warnings'],
@@ -36,13 +37,13 @@ export function announceWarnings(
     if (isDue) due.add(`${warningTitle(code)}. Open mini-torrent, and choose Server.`);
     known.push({ code, isPassing, sinceMs, announcedMs: isDue ? nowMs : announcedMs });
   }
-  // Unknown health ends no warning.
+  // While the health is unknown, no warning is cleared.
   const isUnknown = warnings.some(({ code }) => code === 'HEALTH_UNKNOWN');
   const kept = isUnknown ? before.filter(({ code }) => code !== 'HEALTH_UNKNOWN') : [];
   return { known: [...known, ...kept], due: [...due] };
 }
 
-/** For the icon: the titles of the announced warnings that need the operator. */
+/** Returns the titles of the announced warnings that need the operator, for the icon. */
 export function titlesOf(known: readonly KnownWarning[]): string[] {
   const shown = known.filter(({ code, announcedMs }) => announcedMs !== null && !isPolicyAdvice(code));
   return [...new Set(shown.map(({ code }) => warningTitle(code)))];

@@ -1,4 +1,4 @@
-// Asks for the server's health, if the user is an operator, and stores which warnings were announced.
+// Polls the server's health, if the user is an operator, and stores which warnings were announced.
 import { readFileSync } from 'node:fs';
 import * as v from 'valibot';
 import { isMtError } from '../../codec/errors.ts';
@@ -27,18 +27,18 @@ export class ServerWatch {
     return titlesOf(this.#known);
   }
 
-  /** The user was away since then. What was announced meanwhile is due again. */
+  /** Makes the warnings announced since `awayAtMs` due again, because the user was away. */
   repeatSince(awayAtMs: number): void {
     this.#known = this.#known.map((one) => ((one.announcedMs ?? 0) >= awayAtMs ? { ...one, announcedMs: null } : one));
   }
 
-  /** Asks at most once a minute. @returns the notifications that are due. */
+  /** Queries the health, at most once a minute. @returns the notifications that are due. */
   async check(): Promise<string[]> {
     if (Math.abs(Date.now() - this.#askedAtMs) < ASK_MS) return [];
     this.#askedAtMs = Date.now();
     const warnings = await this.#ask('operator_status', { timeout_ms: ANSWER_MS_MAX }).then(
       ({ server }) => server?.warnings ?? [],
-      // Without an answer, what is known stays.
+      // Without a response, the known warnings stay.
       (error: unknown) => (isMtError(error, 'FORBIDDEN') ? [] : null),
     );
     if (warnings === null) return [];

@@ -7,7 +7,10 @@ import { type Ask, folderRoots } from '../client/folders.ts';
 import { foldersAround, pathBelow } from '../input/group-paths.ts';
 import { launchUrlOf, readKept, startWithDaemon } from './address/always.ts';
 
-/** Its errors name no file, since they may become notices. @throws MtError PATH_NOT_FOUND, NOT_LOGGED_IN, NO_SUCH_SHARE */
+/**
+ * Opens a local path on the page. Its errors name no file, since they may become notifications.
+ * @throws MtError PATH_NOT_FOUND, NOT_LOGGED_IN, NO_SUCH_SHARE
+ */
 export async function showOnPage(
   absolute: string,
   ask: Ask,
@@ -37,7 +40,7 @@ export async function showOnPage(
   return { group_id, path };
 }
 
-/** Starts the page unless it runs. */
+/** Returns a single-use URL of the page, starting the page if needed. */
 async function launchUrl(socket: string): Promise<string> {
   const kept = readKept(socket);
   const url =

@@ -3,7 +3,10 @@
 import { DAY_MS, MINUTE_MS } from '../../codec/time.ts';
 import { type Condition, conditionOf, type Observation, summarize } from './status.ts';
 
-/** A restart or a remount takes less than a minute. A pause or a day without a network is normal. */
+/**
+ * How long each state lasts before it is announced. A restart or a remount takes less than a minute. A pause or a day
+ * without a network is normal.
+ */
 const DELAYS_MS: Partial<Record<Condition['state'], number>> = {
   held: 0,
   stopped: MINUTE_MS,
@@ -14,13 +17,13 @@ const DELAYS_MS: Partial<Record<Condition['state'], number>> = {
   syncing: DAY_MS,
 };
 
-/** Times are Unix ms. */
+/** One reason why syncing has stopped. Times are Unix ms. */
 export interface Stall {
-  /** Of its folder; null for the whole computer. */
+  /** The folder's path; null for the whole computer. */
   readonly path: string | null;
   readonly cause: string;
   readonly delayMs: number;
-  /** null: it was announced, and is not observed at the moment. */
+  /** When the stall began; null if it was announced, and is not observed at the moment. */
   readonly sinceMs: number | null;
   readonly announcedMs: number | null;
 }
@@ -36,18 +39,18 @@ export class Stalls {
     this.#known = stored;
   }
 
-  /** What must outlast a restart, since a computer that is shut down each evening never runs for a day. */
+  /** The stalls to persist across a restart, since a computer that is shut down each evening never runs for a day. */
   get lasting(): Stall[] {
     return this.#known.filter(({ delayMs }) => delayMs === DAY_MS);
   }
 
-  /** The user was away since then. What was announced meanwhile is due again, if it still holds. */
+  /** Makes the stalls announced since `awayAtMs` due again, if they persist, because the user was away. */
   repeatSince(awayAtMs: number): void {
     const isMissed = ({ announcedMs }: Stall): boolean => announcedMs !== null && announcedMs >= awayAtMs;
     this.#known = this.#known.map((one) => (isMissed(one) ? { ...one, announcedMs: null } : one));
   }
 
-  /** @returns the notifications that are due. */
+  /** Records an observation, and returns the notifications that are due. */
   update(observation: Observation, nowMs: number): string[] {
     if (Math.abs(nowMs - this.#observedMs) > MINUTE_MS) this.#awakeSinceMs = nowMs;
     this.#observedMs = nowMs;
@@ -84,7 +87,7 @@ function stallsIn(observation: Observation): (Condition & Pick<Stall, 'path' | '
   });
 }
 
-/** What to remember of a standstill that this observation does not show. */
+/** Returns what to remember of a stall that this observation does not show. */
 function remainderOf(stall: Stall, observation: Observation): Stall | null {
   if (stall.path === null) return null;
   if (typeof observation === 'string') return stall;

@@ -18,7 +18,7 @@ import { VERSION } from '../client/version.ts';
 const CHECK_EVERY_MS = 24 * 3_600_000;
 /** After a failure, as when a laptop's network was not up yet. */
 const RETRY_MS = 3_600_000;
-/** For each step. A status bar may be waiting. */
+/** The timeout of each step. A status bar may be waiting. */
 const ANSWER_MS_MAX = 3_000;
 
 const updateSchema = v.object({ version: packageIndexSchema.entries.version, url: v.string() });
@@ -27,7 +27,11 @@ export type Update = v.InferOutput<typeof updateSchema>;
 /** `due_at` is the time of the next check, in Unix ms. */
 const lastCheckSchema = v.object({ due_at: v.number(), offered: v.nullable(updateSchema) });
 
-/** Asks the server if a check is due, and otherwise answers from the last one. It never throws. @param socket the daemon's. */
+/**
+ * Returns the newer version that the server offers, or null. It queries the server only if a check is due, and never
+ * throws.
+ * @param socket the daemon's.
+ */
 export async function findUpdate(ask: Ask, socket: string, nowMs: number = Date.now()): Promise<Update | null> {
   const path = join(stateDir(process.env), `update-${hash('sha256', socket).slice(0, 16)}.json`);
   const last = orNull(() => v.parse(lastCheckSchema, JSON.parse(readFileSync(path, 'utf8'))));
@@ -49,14 +53,18 @@ export async function findUpdate(ask: Ask, socket: string, nowMs: number = Date.
   return offered && isNewerVersion(offered.version, VERSION) ? offered : null;
 }
 
-/** As the trackers have it. @returns null without waiting if they are out of reach. */
+/** Returns the gateway's URL from the trackers; null, without waiting, if they are unreachable. */
 async function gatewayUrlOf(ask: Ask): Promise<string | null> {
   const status = await ask('status', {}).catch(() => null);
   if (!status?.tracker.connected || status.tracker.leader === null) return null;
   return (await ask('gateway_address', { timeout_ms: ANSWER_MS_MAX }).catch(() => null))?.url ?? null;
 }
 
-/** It follows no redirect. @returns null if the server offers nothing. @throws unless a valid index arrives. */
+/**
+ * Fetches the server's package index, following no redirect.
+ * @returns null if the server offers nothing.
+ * @throws unless a valid index arrives.
+ */
 async function fetchOffer(gatewayUrl: string, proxy: NodeJS.ProcessEnv): Promise<Update | null> {
   if (!gatewayUrl.startsWith('https://')) return null;
   // Loaded on demand. The cached bundle of `mt` cannot use import() for Node's own modules.

@@ -7,14 +7,17 @@ import { type Finding, warn } from './checks.ts';
 
 const LISTED_MAX = 20;
 
-/** @param status null if the daemon or the trackers are too old to know. */
+/**
+ * Warns if the user's authenticator app is blocked.
+ * @param status null if the daemon or the trackers are too old to know.
+ */
 export function checkApp(status: FactorStatus | null): Finding[] {
   if (!status?.blocked) return [];
   const detail = 'the codes of your app are blocked after wrong ones, so somebody else probably has your password';
   return [warn('second factor', 'NEEDS_ATTENTION', detail, 'Change it with: mt change_password')];
 }
 
-/** Other checks report a tracker that does not answer. */
+/** Warns of accounts that are in no group. Other checks report an unresponsive tracker. */
 export async function checkAccounts({ programs }: ServerStatus): Promise<Finding[]> {
   if (!programs.some(({ name, state }) => name === 'tracker' && state === 'running')) return [];
   const users = (await accountsWithoutGroup().catch(nullOn())) ?? [];

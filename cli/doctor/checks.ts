@@ -1,5 +1,5 @@
-// The checks of `mt doctor`, one function each. A check changes nothing; it says what is wrong and how to fix it. They run on the
-// daemon's own computer. A tracker is asked about things that only another computer can see.
+// The checks of `mt doctor`, one function each. A check changes nothing; it reports what is wrong and how to fix it.
+// Checks run on the daemon's own computer, and query a tracker for what only another computer can see.
 import { createSocket } from 'node:dgram';
 import { statfsSync, statSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -42,14 +42,14 @@ export interface Finding {
   folder_status?: FolderRow['status'];
 }
 
-/** Below it the next large download may not fit … */
+/** The free space below which the next large download may not fit. */
 const FREE_BYTES_GOOD = 1024 ** 3;
-/** … and below this one not even the daemon's own database. */
+/** The free space below which even the daemon's database may not fit. */
 const FREE_BYTES_MIN = 16 * 1024 ** 2;
 /** A daemon holds one or two sockets per peer, and one file per transfer. */
 const OPEN_FILES_MIN = 4_096;
 const CONNECT_MS_MAX = 3_000;
-/** The daemon keeps everything else as it was started last. */
+/** Advice that names only --announce, since the daemon keeps the other options of its last start. */
 const WITH_ADDRESS = 'tell the daemon its outside address: mt daemon stop, then mt peerd --announce HOST:PORT --detach';
 /** Documentation addresses (RFC 5737, RFC 3849). No host has them, so they take the default route. */
 const ELSEWHERE = [
@@ -72,7 +72,7 @@ export function bad(check: string, code: ErrorCode, detail: string, advice: stri
   return { check, level: 'broken', ok: false, detail, advice, code };
 }
 
-/** Only its user may open the socket and the directory around it. */
+/** Checks that other users can neither open nor replace the socket. */
 export function checkSocket(path: string): Finding {
   const isOpen = isOpenToOthers(path);
   const canOthersReplace = HAS_MODES && (statSync(dirname(path)).mode & 0o022) !== 0;
@@ -144,7 +144,7 @@ async function hasRoute({ family, host }: (typeof ELSEWHERE)[number]): Promise<b
   });
 }
 
-/** Peers dial this address: at least this computer must reach it. */
+/** Checks that the address which peers dial is reachable, at least from this computer. */
 export async function checkPort({ address, listening }: DaemonStatus): Promise<Finding> {
   if (listening === null) {
     const advice =
@@ -176,8 +176,8 @@ export function checkRouter(router: NonNullable<DaemonStatus['router']>): Findin
 }
 
 /**
- * Tickets expire by the trackers' clocks. A wrong local clock only affects displayed times, and daemons of release
- * 0.1.0.
+ * Compares this computer's clock with the trackers'. Tickets expire by the trackers' clocks, so a wrong local clock
+ * only affects displayed times, and daemons of release 0.1.0.
  */
 export function checkClocks({ trackers, within_ms }: Clocks): Finding {
   const worst = trackers.reduce((a, b) => (Math.abs(b.ahead_ms) > Math.abs(a.ahead_ms) ? b : a));
@@ -194,7 +194,7 @@ export function checkClocks({ trackers, within_ms }: Clocks): Finding {
   return warn('clock', 'FORBIDDEN', detail, advice);
 }
 
-/** Dialled from a tracker, as a peer would. */
+/** Reports whether a tracker, dialling as a peer would, has reached this daemon. */
 export function checkOutside(port: PortCheck): Finding {
   const { address, tracker, verdict, why, relays } = port;
   if (verdict === 'reachable') return good('from outside', `${address} answers the tracker at ${tracker}`);
@@ -237,7 +237,7 @@ export function checkOpenFiles({ pid }: DaemonStatus): Finding {
   return warn('open files', 'PERMISSION', detail, advice);
 }
 
-/** The key is the daemon's identity, so no other user may read it. */
+/** Checks that no other user can read the daemon's identity key. */
 export function checkKeys({ data_dir }: DaemonStatus): Finding {
   const key = join(data_dir, 'identity.pem');
   const open = [data_dir, key].find(isKeyOpenToOthers);

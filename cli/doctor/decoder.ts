@@ -5,7 +5,10 @@ import { type Finding, good, warn } from './checks.ts';
 
 const CHECK = 'HEIC decoder';
 
-/** @param answer null from an older daemon. @returns nothing if there is no decoder, or if it is confined. */
+/**
+ * Reports an unconfined HEIC decoder. Returns no finding if there is no decoder, if it is confined, or for null, which
+ * an older daemon causes.
+ */
 export function checkDecoder(answer: Result<ControlApi, 'check_decoder'> | null): Finding[] {
   if (!answer?.unconfined) return [];
   const { program, reason, has_remedy } = answer.unconfined;

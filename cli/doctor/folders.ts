@@ -13,7 +13,7 @@ export async function checkFolders(ask: Ask): Promise<Finding[]> {
   return [...folders.map((folder) => ({ ...checkFolder(folder), folder_status: folder.status })), ...copies.flat()];
 }
 
-/** A finding only if some files have fewer than two copies. */
+/** Warns if some of a group's files have fewer than two copies. */
 async function checkCopies(ask: Ask, folder: FolderRow): Promise<Finding[]> {
   const { group_id } = folder;
   const warnings = copyWarnings(await copiesOf(ask, folder));

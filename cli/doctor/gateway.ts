@@ -13,7 +13,10 @@ const ANSWER_MS_MAX = 5_000;
 const ANSWER_BYTES_MAX = 4_096;
 const EXPIRY_WARNING_MS_MAX = 15 * 24 * 3_600_000;
 
-/** @param tracker the `host:port` to which the daemon is connected. */
+/**
+ * Checks the gateway's reachability, quorum and certificate.
+ * @param tracker the `host:port` to which the daemon is connected.
+ */
 export async function checkGateway(url: string, tracker: string | null = null): Promise<Finding> {
   const answer = await askForSession(url).catch((error: NodeJS.ErrnoException) =>
     error.code === 'ABORT_ERR' ? 'timed out' : (error.code ?? 'no answer'),
@@ -39,7 +42,10 @@ export async function checkGateway(url: string, tracker: string | null = null): 
   );
 }
 
-/** In the server's own network, a router without hairpin NAT hides a gateway that works for everybody else. */
+/**
+ * Returns advice for an unreachable gateway. In the server's own network, a router without hairpin NAT hides a gateway
+ * that works for everybody else.
+ */
 export function howToReach(url: string, tracker: string | null): string {
   const advice =
     'Links and phones need it. Check that mt server or mt gateway runs there, that this is still its address, and that its router, proxy and firewall pass this port.';
@@ -49,7 +55,7 @@ export function howToReach(url: string, tracker: string | null): string {
     : advice;
 }
 
-/** The page's first question, which needs no login. An invalid certificate is reported, not refused. */
+/** Requests /api/session, which needs no login. An invalid certificate is reported, not refused. */
 async function askForSession(url: string) {
   const get = url.startsWith('https:') ? getSecure : getPlain;
   const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(ANSWER_MS_MAX) };
@@ -67,7 +73,10 @@ async function askForSession(url: string) {
   return { status: response.statusCode, distrust, expiry, hasQuorum: quorum === undefined ? null : quorum === 'true' };
 }
 
-/** Clients of ACME renew when a third of a certificate's life is left. @returns its last day, once only a sixth is left. */
+/**
+ * Returns the certificate's last day once its expiry is near: within a sixth of its lifetime and EXPIRY_WARNING_MS_MAX.
+ * ACME clients renew when a third is left.
+ */
 function nearExpiryOf(socket: TLSSocket): string | null {
   const certificate = socket.getPeerX509Certificate();
   if (!certificate) return null;
@@ -77,7 +86,10 @@ function nearExpiryOf(socket: TLSSocket): string | null {
   return isNear ? certificate.validToDate.toISOString().slice(0, 10) : null;
 }
 
-/** Node names only the first fault, which for a self-signed certificate would hide a wrong name or date. */
+/**
+ * Lists a certificate's faults. Node names only the first, which for a self-signed certificate would hide a wrong name
+ * or date.
+ */
 function whyDistrusted(socket: TLSSocket, url: string): string {
   const certificate = socket.getPeerX509Certificate();
   const problems = certificate

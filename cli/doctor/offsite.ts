@@ -7,7 +7,10 @@ import { bad, type Finding, good, warn } from './checks.ts';
 
 const ADVICE = 'See: mt offsite. To make a copy now: mt offsite run';
 
-/** @param stored the ids of the groups that the store has now. */
+/**
+ * Checks the age and coverage of the last off-site copy.
+ * @param stored the ids of the groups that the store has now.
+ */
 export function checkOffsiteCopy(stored: readonly string[] = []): Finding[] {
   const status = orNull(offsiteStatus);
   if (status === null)

@@ -10,7 +10,7 @@ export interface Listeners {
   readonly daemon: string;
   readonly trackers: readonly string[];
   readonly gatewayUrl: string | null;
-  /** Whether the tracker has just answered through the gateway. */
+  /** Whether the tracker has just responded through the gateway. */
   readonly hasTunnel?: boolean;
   /** null unless `mt server` runs on this computer. */
   readonly server: (Pick<ServerStatus, 'url' | 'gateway_port'> & Partial<Pick<ServerStatus, 'store'>>) | null;

@@ -15,7 +15,7 @@ interface Waiting {
   readonly cause?: string | undefined;
 }
 
-/** @param port null if the tracker could not be asked. */
+/** Checks the tunnel, and the reachability of holders. @param port null if the tracker could not be queried. */
 export async function checkTransfers(ask: Ask, port: PortCheck | null): Promise<Finding[]> {
   return [...checkTunnel(port?.tunnel), ...(await checkHolders(ask, port))];
 }

@@ -40,8 +40,9 @@ const PATHS: ReadonlySet<string> = new Set([
 const NONE: Candidates = { words: [], paths: false };
 
 /**
- * @param before whole words on the line, without `mt`
- * @param current the word that is being typed, perhaps empty
+ * Returns the completions of the word that is being typed.
+ * @param before the line's whole words, without `mt`.
+ * @param current the unfinished word, perhaps empty.
  */
 export async function candidatesFor(before: readonly string[], current: string, lists: Lists): Promise<Candidates> {
   if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
@@ -56,7 +57,7 @@ export async function candidatesFor(before: readonly string[], current: string, 
   if (argument === undefined) return NONE;
   if (PATHS.has(argument)) return { words: [], paths: true };
   const found = startingWith(current, await valuesOf(name, argument, given, lists));
-  // What begins like no group may be the path of a line that leaves the group out.
+  // A word that matches no group may be a path, on a line that omits the group.
   const [first, second = ''] = Object.keys(command.args);
   const mayBePath = argument === first && command.args[first] === groupArg && GROUP_PATH_ARGUMENTS.has(second);
   return mayBePath && current !== '' && found.words.length === 0 ? { words: [], paths: true } : found;
@@ -68,7 +69,7 @@ async function helpTopics([word, ...more]: readonly string[]): Promise<readonly 
   return name && more.length === 0 ? (await loadCommand(name)).actions : [];
 }
 
-/** A parent has the flags of all its actions, since they may stand before the action. */
+/** Returns a command's flags. A parent has those of all its actions, since they may precede the action. */
 export async function flagsOf(name: string): Promise<string[]> {
   const flags = {
     ...visible((await loadCommand(name)).flags),
@@ -101,7 +102,7 @@ async function valuesOf(
     case 'group_id':
       return lists.groups();
     case 'file_name':
-      // As people type them.
+      // Offer paths as people type them.
       return (await filesOf()).map((file) => escapeBidi(pathOfFileName(file)));
     case 'user_id':
       if (name.endsWith('_request')) return lists.requests(group);

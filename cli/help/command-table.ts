@@ -160,13 +160,13 @@ export async function loadCommand(name: string): Promise<MtCommandClass> {
 
 export type Named = readonly [name: string, command: MtCommandClass];
 
-/** The actions of a command; none for most. */
+/** Loads a command's actions; most have none. */
 export async function loadActions(name: string): Promise<Named[]> {
   const names = (await loadCommand(name)).actions.map((action) => `${name} ${action}`);
   return Promise.all(names.map(async (one) => [one, await loadCommand(one)] as const));
 }
 
-/** Every command, followed by its actions. */
+/** Loads every command, each followed by its actions. */
 export async function loadAll(): Promise<Named[]> {
   const all = COMMAND_NAMES.map(async (name) => [
     [name, await loadCommand(name)] as const,

@@ -1,5 +1,5 @@
-// Asks the daemon for the lists that completion needs, while the user waits at the Tab key. It must be quick, and it stays silent if the
-// daemon does not answer.
+// Queries the daemon for the lists that completion needs, while the user waits at the Tab key. It must be quick, and it
+// stays silent if the daemon does not respond.
 
 import { closing } from '../../codec/closing.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';

@@ -306,7 +306,7 @@ export function isErrorCode(word: string): word is ErrorCode {
   return Object.hasOwn(EXIT_OF, word);
 }
 
-/** For `mt help <CODE>`: plain text. */
+/** Returns an error code's explanation as plain text, for `mt help <CODE>`. */
 export function errorHelp(code: ErrorCode): string {
   const { means, why, todo } = ERROR_GUIDE[code];
   const plain = (text: string) => text.replaceAll('`', '');

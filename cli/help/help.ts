@@ -96,7 +96,7 @@ export async function printHelp([word, action]: readonly string[]): Promise<void
   return printCommandHelp(`${name} ${action}`);
 }
 
-/** The daemons are bundles of their own, so each prints its help itself. */
+/** Runs a daemon with --help. The daemons are separate bundles, so each prints its own. */
 function printProgramHelp(words: readonly string[]): void {
   spawnSync(process.execPath, mtArguments([...words, '--help']), {
     stdio: ['ignore', 'inherit', 'inherit'],
@@ -119,7 +119,7 @@ async function printCommandHelp(name: string): Promise<void> {
   if (actions.length > 0) print(process.stdout, `\nOne action, with its flags: mt help ${name} <action>`);
 }
 
-/** oclif's help reads the name from each definition, which only its manifest puts there. */
+/** Adds its name to each definition. oclif's help needs that field, which only its manifest would set. */
 function named<T extends object>(definitions: Record<string, T>): Record<string, T & { name: string }> {
   return Object.fromEntries(Object.entries(definitions).map(([name, definition]) => [name, { ...definition, name }]));
 }
@@ -160,7 +160,10 @@ function listing(body: readonly string[]): string {
   ].join('\n');
 }
 
-/** Names and their description, wrapped in a second column. At a terminal, names that exceed the first get their own line. */
+/**
+ * Formats names, with their description wrapped in a second column. At a terminal, names that exceed the first column
+ * get their own line.
+ */
 function row(names: string, text: string): string[] {
   const columns = columnsOf(process.stdout);
   const first = `  ${names}  `.padEnd(NAME_COLUMNS + 2);

@@ -75,7 +75,7 @@ export const LIKELY_WORDS: ReadonlyMap<string, string> = new Map(
   Object.entries(MEANT).flatMap(([command, words]) => words.map((word): [string, string] => [word, command])),
 );
 
-/** Verbs of one meaning, and how the commands with that meaning begin: `create_snapshot` is `snapshot`. */
+/** Synonymous verbs, and the prefixes of the commands with that meaning: `create_snapshot` is `snapshot`. */
 const VERBS: readonly (readonly [typed: string, beginnings: readonly string[]])[] = [
   ['create make new add take', ['create_', 'add_', '']],
   ['remove delete del rm drop revoke', ['remove_', 'revoke_']],

@@ -20,7 +20,10 @@ export interface NamedIds {
 /** The error for something that does not exist. A command without it, such as `create_group`, is about a new one. */
 const MISSING: Readonly<Record<keyof NamedIds, ErrorCode>> = { group_id: 'NO_SUCH_GROUP', user_id: 'NO_SUCH_MEMBER' };
 
-/** @returns null unless an argument is the display name, or in other capitals the id, of exactly one group or person. */
+/**
+ * Returns the error with a corrected command line, if an argument matches the display name or id of exactly one group
+ * or person, ignoring case. Otherwise returns null.
+ */
 export async function withMeantId(
   error: MtError,
   { name, command, argv }: Line,

@@ -25,8 +25,7 @@ const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
 const FOR_READERS: ReadonlySet<string> = new Set(['--json', '--quiet', '--full', '--no-input']);
 
 /**
- * @returns the same error, with a corrected command line if a similar name exists. Only errors about a name query the
- * daemon.
+ * Returns the error with a corrected command line, if a similar name exists. Only errors about a name query the daemon.
  */
 export async function withNearName(
   error: MtError,
@@ -36,7 +35,7 @@ export async function withNearName(
 ): Promise<MtError> {
   const at = Object.keys(command.args).indexOf(ARGUMENT_OF[error.code] ?? '');
   const given = positionals(argv, command);
-  // A command about a folder on this computer does not ask whether its group exists.
+  // A command about a local folder does not check whether its group exists.
   const mayLackGroup =
     ['NO_SUCH_GROUP', 'NO_SUCH_SHARE'].includes(error.code) && fitsBehindGroup(command, given.length);
   const group = mayLackGroup ? groupOfFolder(await folders()) : undefined;

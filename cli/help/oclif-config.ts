@@ -5,7 +5,7 @@ import { VERSION } from '../client/version.ts';
 
 let made: Config | null = null;
 
-/** One Config a process. It is never `load()`ed: that is what searches the disk. */
+/** Returns the process's one Config. Its `load()`, which searches the disk, is never called. */
 export function oclifConfig(): Config {
   if (made === null) {
     made = new Config({ root: '/' });

@@ -1,11 +1,14 @@
-// The error for a word that is no command, with the one that was probably meant.
+// The error for an unknown command, with the command that was probably meant.
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { nearestCommandWord } from '../input/did-you-mean.ts';
 import { COMMAND_NAMES } from './command-table.ts';
 import { LIKELY_VERBS, LIKELY_WORDS } from './likely-words.ts';
 
-/** @param before what was typed before it, such as `help `. @returns USAGE for a word that is no command, with the one it probably was. */
+/**
+ * Returns the USAGE error for an unknown command, with a suggestion.
+ * @param before what was typed before it, such as `help `.
+ */
 export function unknownCommand(word: string, before = ''): MtError {
   const flag = word.startsWith('-');
   const near = flag ? undefined : nearestCommand(word);

@@ -11,8 +11,8 @@ import { homeDir } from '../../codec/system/base/places.ts';
 import { quoted } from '../render/quoted.ts';
 
 /**
- * Here the path comes first, and in download_file the group does.
- * @param words as typed. @throws MtError PATH_NOT_FOUND with the line that was probably meant.
+ * Detects swapped arguments in a command that takes the path before the group, unlike download_file.
+ * @throws MtError PATH_NOT_FOUND with the line that was probably meant.
  */
 export function requireOrder(command: string, [path, groupId]: readonly [string, string]): void {
   // A dot is rare in a group's name, and a folder may be called like one.
@@ -26,8 +26,9 @@ export function requireOrder(command: string, [path, groupId]: readonly [string,
 }
 
 /**
- * @returns the path with its links resolved.
- * @throws MtError INVALID_ARGUMENT if it is the home directory or the root.
+ * Refuses to share the home directory or the root.
+ * @returns the path with its symlinks resolved.
+ * @throws MtError INVALID_ARGUMENT
  */
 export async function requireNotEverything(path: string): Promise<string> {
   const real = await realpath(path).catch(() => path);
@@ -62,7 +63,7 @@ export function positionalsOf(words: readonly string[], flags: Interfaces.FlagIn
   return positionalIndexes(words, flags).map((at) => words[at]!);
 }
 
-/** Where those words are. */
+/** Returns the indexes of the positional arguments. */
 export function positionalIndexes(words: readonly string[], flags: Interfaces.FlagInput): number[] {
   const found: number[] = [];
   for (let at = 0; at < words.length; at++) {

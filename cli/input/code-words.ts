@@ -4,12 +4,15 @@ import { decodeInvitation } from '../../codec/auth/invitation.ts';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 
-/** A name and a password. */
+/** The arguments that may follow the code: a name and a password. */
 const ARGUMENTS_AFTER_CODE_MAX = 2;
 /** The code may follow these in a pasted command line. */
 const OF_COMMAND: ReadonlySet<string> = new Set(['$', 'npx', 'mt', 'join']);
 
-/** @throws MtError USAGE when the end of a sentence could be taken for a name and a password. */
+/**
+ * Joins the words of a pasted invitation into one argument.
+ * @throws MtError USAGE if the end of a sentence could be taken for a name and a password.
+ */
 export function joinCodeWords(argv: readonly string[]): string[] {
   const flagsAt = argv.findIndex((word) => /^--\w/.test(word));
   const words = flagsAt === -1 ? argv : argv.slice(0, flagsAt);

@@ -5,7 +5,10 @@ const LETTERS_MAX = 64;
 /** A prefix of at least this length selects the only word that begins with it. */
 const BEGINNING_MIN = 3;
 
-/** Edits (insert, delete, replace, swap of neighbours) that turn `a` into `b`: optimal string alignment distance. */
+/**
+ * Returns the optimal string alignment distance: the insertions, deletions, replacements and swaps of neighbours that
+ * turn `a` into `b`.
+ */
 export function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, column) => column);

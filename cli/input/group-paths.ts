@@ -13,9 +13,9 @@ import { type Ask, unlessTooOld } from '../client/folders.ts';
 import { quoted } from '../render/quoted.ts';
 
 export interface GroupPath {
-  /** With `/`; '' is the top of the group. */
+  /** With `/` as separator; '' is the top of the group. */
   readonly path: string;
-  /** The same as a flat `file_name`. */
+  /** The path as a flat `file_name`. */
   readonly fileName: string;
   /** It was typed with a closing slash, or is the top. */
   readonly isDirectory: boolean;
@@ -37,7 +37,10 @@ export interface PathContext extends PathOptions {
   readonly ask: Ask;
 }
 
-/** @throws MtError INVALID_ARGUMENT if two readings name different entries; INVALID_NAME; the `outsideCode`. */
+/**
+ * Resolves a typed path to a path in the group.
+ * @throws MtError INVALID_ARGUMENT if two readings name different entries; INVALID_NAME; the `outsideCode`.
+ */
 export async function readGroupPath(typed: string, context: PathContext): Promise<GroupPath> {
   const text = unescapeBidi(typed).replace(/\r\n?$/, '');
   if (text === '') {
@@ -132,12 +135,12 @@ export function foldersAround(folders: readonly FolderRoot[], absolute: string):
   return around.filter(({ path }) => path.length === lengthMax);
 }
 
-/** @returns null if the directory was deleted. */
+/** Returns the working directory; null if it was deleted. */
 export function workingDirectory(): string | null {
   return orNull(() => process.cwd());
 }
 
-/** @returns the path of `absolute` below one of the roots, with `/`: '' for a root itself, null outside them. */
+/** Returns `absolute` relative to one of the roots, with `/` as separator: '' for a root itself, null outside them. */
 export function pathBelow(roots: readonly string[], absolute: string): string | null {
   for (const path of spellingsOf(absolute)) {
     for (const root of roots.flatMap((one) => [one, withoutSymlinks(one)])) {
@@ -148,7 +151,7 @@ export function pathBelow(roots: readonly string[], absolute: string): string | 
   return null;
 }
 
-/** In NFC, with `/` between its names, and without empty names and `.`. */
+/** Normalises a path to NFC and `/`, without empty components and `.`. */
 function cleanPath(text: string): string {
   const names = text.replaceAll(sep, '/').split('/');
   return names.flatMap((name) => (name === '' || name === '.' ? [] : pathOfFileName(name.normalize('NFC')))).join('/');
@@ -174,12 +177,15 @@ function isOnDisk(path: string): boolean {
   return orNull(() => lstatSync(path)) !== null;
 }
 
-/** The path as typed comes first, because a link inside a folder is an entry of its own. */
+/**
+ * Returns a path with none, its parent's, and all of its symlinks resolved. The typed form comes first, because a
+ * symlink inside a folder is an entry of its own.
+ */
 function spellingsOf(path: string): string[] {
   return [path, join(withoutSymlinks(dirname(path)), basename(path)), withoutSymlinks(path)];
 }
 
-/** Resolves the links in the part of a path that exists. */
+/** Resolves the symlinks in the part of a path that exists. */
 function withoutSymlinks(path: string): string {
   try {
     return realpathSync(path);
@@ -193,7 +199,9 @@ export function withPath<R extends { file_name: string | null }>(row: R): R & { 
   return { ...row, path: row.file_name === null ? null : pathOfFileName(row.file_name) };
 }
 
-/** The same for list_files and show_shares, whose `path` has meant the local file since release 0.2.0. */
+/**
+ * Adds `group_path` to a row of list_files or show_shares, whose `path` has meant the local file since release 0.2.0.
+ */
 export function withGroupPath<R extends { file_name: string }>(row: R): R & { group_path: string } {
   return { ...row, group_path: pathOfFileName(row.file_name) };
 }

@@ -6,7 +6,7 @@ import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { type Ask, folderRoots } from '../client/folders.ts';
 import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 
-/** More groups are not named in an error. */
+/** The most groups that an error lists. */
 const GROUPS_LISTED_MAX = 5;
 
 export interface GrouplessLine {
@@ -19,7 +19,7 @@ export interface GrouplessLine {
 }
 
 /**
- * The group for a line that lacks an argument, or whose first word cannot be a group's name.
+ * Infers the group for a line that lacks an argument, or whose first word cannot be a group's name.
  * @returns null if the first word is that group, so that another argument is missing.
  * @throws MtError USAGE if there is no single such group.
  */
@@ -38,9 +38,10 @@ export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<
 }
 
 /**
- * The group for a line whose first word may be a group or a path. A folder's group is known without the trackers.
- * @returns null unless no group has that name, and the word is an existing path of the implied group.
- * @throws MtError if the trackers cannot tell, since the command would wait for them a second time.
+ * Infers the group for a line whose first word may be a group or a path. A folder's group is known without the
+ * trackers.
+ * @returns the group, if no group has that name and the word is an existing path of the implied group; otherwise null.
+ * @throws MtError if the trackers are unavailable, since the command would wait for them a second time.
  */
 export async function groupForPathLine(
   line: GrouplessLine & { first: string },
@@ -60,12 +61,15 @@ export async function groupForPathLine(
   }
 }
 
-/** Of the reads about a group, this one's answer grows least with the group. */
+/** Reports whether a group exists. It uses `list_locks`, whose result grows least with the group. */
 async function groupExists(group_id: string, ask: Ask): Promise<boolean> {
   return (await ask('list_locks', { group_id }).catch(nullOn('NO_SUCH_GROUP'))) !== null;
 }
 
-/** A path on disk decides before the working directory does. */
+/**
+ * Returns the groups that the line may mean: by a typed path on disk, else by the working directory, else all of the
+ * user's.
+ */
 async function candidates({ first, takesPath }: GrouplessLine, ask: Ask): Promise<string[]> {
   const folders = await folderRoots(ask);
   const typed = takesPath && first !== undefined && isDiskPath(first) ? resolveTypedPath(first, process.env) : null;
@@ -84,7 +88,7 @@ async function namesPath({ first, takesPath }: GrouplessLine, groupId: string, a
   try {
     return await entryExists((await readGroupPath(first, context)).path, context);
   } catch (error) {
-    // It names two entries, which the command will report.
+    // The path is ambiguous, which the command will report.
     if (isMtError(error, 'INVALID_ARGUMENT')) return true;
     throw error;
   }

@@ -13,9 +13,9 @@ const UNITS: readonly (readonly [name: RegExp, ms: number])[] = [
   [/^(d|days?)$/, 86_400_000],
   [/^(w|wks?|weeks?)$/, 604_800_000],
 ];
-/** No snapshot may have such a name. */
+/** Matches a revision or an age. No snapshot may have such a name. */
 export const REVISION_OR_AGE = /^(r\d+|[\d.]+(s|min|m|h|d|w))$/;
-/** A comma before three digits may separate thousands, and is refused. */
+/** Matches one number and unit of an age. A comma before three digits may separate thousands, and is refused. */
 const AGE_PART = /(\d{1,9}(?:\.\d+|,\d\d?)?|an?(?= )) ?([a-z]+)(?:,? and |,? )?/gy;
 const DAY = /^(?:(\d{4})[-/.](\d\d?)[-/.](\d\d?)|(today|yesterday))(?:t|_|,? at |,? |$)/;
 const CLOCK =
@@ -24,8 +24,8 @@ const FORMS =
   'Write a snapshot, a revision (r8123), an age (90s, 1h30m, 3d) or a local time (2pm, yesterday 14:30, 2026-03-04 14:30).';
 
 /**
- * A snapshot's name takes precedence over a time that is spelled the same. An age counts by the trackers' clock, which
- * dates the changes.
+ * Parses a moment. A snapshot's name takes precedence over a time that is spelled the same. An age counts by the
+ * trackers' clock, which dates the changes.
  * @throws MtError INVALID_ARGUMENT, NO_SUCH_SNAPSHOT
  */
 export async function readMoment(ask: Ask, groupId: string, typed: string): Promise<Moment> {
@@ -50,7 +50,8 @@ async function snapshotNames(ask: Ask, group_id: string): Promise<string[]> {
 }
 
 /**
- * @returns Unix ms, or null if the text is neither an age nor a time.
+ * Parses an age or a local time.
+ * @returns Unix ms, or null if the text is neither.
  * @throws MtError INVALID_ARGUMENT if it is ambiguous, invalid or in the future.
  */
 export function parseTime(typed: string, nowMs: number): number | null {
@@ -83,7 +84,10 @@ function ageOf(text: string): number | null {
   return length > 0 && length === age.length ? ms : null;
 }
 
-/** A date alone is its midnight, but `yesterday` alone is this time of day. @returns NaN for a day or hour that does not exist. */
+/**
+ * Parses a local date or time. A date alone is its midnight, but `yesterday` alone is this time of day.
+ * @returns NaN for a day or hour that does not exist.
+ */
 function localTimeOf(text: string, nowMs: number): number | null {
   const [dayText = '', year, month, day, word] = DAY.exec(text) ?? [];
   const clockText = text
@@ -109,7 +113,7 @@ function localTimeOf(text: string, nowMs: number): number | null {
   );
 }
 
-/** @throws MtError INVALID_NAME */
+/** Validates a snapshot's name. @throws MtError INVALID_NAME */
 export function requireSnapshotName(text: string): string {
   if (v.is(idSchema, text)) return text;
   throw new MtError(

@@ -6,7 +6,10 @@ import { childOf, lastNameOf } from '../render/paths.ts';
 import { quoted } from '../render/quoted.ts';
 import { didYouMean } from './did-you-mean.ts';
 
-/** @returns a handler that throws the error again, with a suggestion for the first of these paths that the group lacks. */
+/**
+ * Returns a `catch` handler that rethrows the error, with a suggestion for the first of these paths that the group
+ * lacks.
+ */
 export function withNearPath(ask: Ask, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;

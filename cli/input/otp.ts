@@ -25,7 +25,7 @@ export function joinOtpWords(argv: readonly string[]): string[] {
   return [...argv];
 }
 
-/** @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
+/** Checks the length of a typed code or secret. @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
 export function requireCodeLength<T extends string | undefined>(typed: T): T {
   if (typed === undefined || typed.length <= TYPED_CODE_LENGTH_MAX) return typed;
   throw new MtError('INVALID_ARGUMENT', "This text is too long for a code or for an app's secret");

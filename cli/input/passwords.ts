@@ -15,7 +15,7 @@ import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../codec/text/new-pa
 import { decodePassword, withoutMark } from '../../codec/text/typed-text.ts';
 import { print } from '../render/screen.ts';
 
-/** How often a prompt is shown. If it ended after a mistake, the user's next line would go to the shell. */
+/** The most attempts at a prompt. If mt exited after one mistake, the user's next line would go to the shell. */
 const PROMPTS_MAX = 3;
 const PASS_IT = 'In a script, add --password-stdin and write the password to stdin.';
 
@@ -23,7 +23,7 @@ export interface Password {
   readonly text: string;
   /** How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has such a password. */
   readonly former: readonly string[];
-  /** Set if it was typed at a prompt. */
+  /** Prompts for the password again. Present if it was typed at a prompt. */
   readonly askAgain?: () => Promise<Password>;
 }
 
@@ -42,8 +42,8 @@ export interface PasswordSource {
 }
 
 /**
- * One password, checked for length.
- * @throws MtError USAGE when there is no way to get one, INVALID_ARGUMENT for a bad one, INTERRUPTED
+ * Reads one password, and checks its length.
+ * @throws MtError USAGE if there is no source, INVALID_ARGUMENT for a bad password, INTERRUPTED
  */
 export async function readPassword(prompt: string, source: PasswordSource): Promise<Password> {
   const { argument, fromStdin } = source;
@@ -90,7 +90,7 @@ export function passwordGivenTwice(): MtError {
   return new MtError('USAGE', 'The password was given twice: as an argument and with --password-stdin');
 }
 
-/** Old and new password, for a change: two lines of stdin, or three questions. */
+/** Reads the old and the new password, from two lines of stdin or three prompts. */
 export async function readPasswordChange(
   source: PasswordSource,
 ): Promise<{ oldPassword: Password; newPassword: Password }> {
@@ -111,7 +111,10 @@ export async function readPasswordChange(
   return { oldPassword, newPassword };
 }
 
-/** The password from the first line of stdin, and this many further lines. @throws MtError USAGE with `needed`. */
+/**
+ * Reads the password from the first line of stdin, and `count` further lines.
+ * @throws MtError USAGE with the message `needed`.
+ */
 export async function readPasswordAndLines(
   count: number,
   needed: string,
@@ -123,7 +126,7 @@ export async function readPasswordAndLines(
   return { password: passwordOf(first!, formerFirst), lines };
 }
 
-/** An invitation code from stdin, with any text around it, and the password on the last line. */
+/** Reads an invitation code from stdin, with any text around it, and the password from the last line. */
 export async function readCodeAndPassword(): Promise<{ code: string; password: Password }> {
   const { text, former } = await readStdin(INVITATION_TEXT_LENGTH_MAX);
   const end = text.lastIndexOf('\n');
@@ -136,8 +139,8 @@ export async function readCodeAndPassword(): Promise<{ code: string; password: P
 }
 
 /**
- * Runs a request that checks a password. If the trackers refuse it, a typed one is asked for again, and any other is
- * tried in each former reading.
+ * Runs a request that checks a password. If the trackers refuse it, the user is prompted again, or a non-interactive
+ * password is retried in each of its `former` readings.
  */
 export async function tryPassword<T>(first: Password, request: (password: string) => Promise<T>): Promise<T> {
   let password = first;
@@ -165,14 +168,17 @@ function twoLinesNeeded(what: string): MtError {
   return new MtError('USAGE', `Two lines are needed on stdin: ${what}`);
 }
 
-/** @param what and `instead` complete the error message. @throws MtError USAGE if the user cannot be prompted. */
+/** Checks that the user can be prompted. `what` and `instead` complete the error message. @throws MtError USAGE */
 export function requireTerminal(what: string, noInput: boolean, instead: string): void {
   if (!noInput && process.stdin.isTTY) return;
   const why = noInput ? '--no-input forbids asking for it' : 'there is no terminal to ask for it';
   throw new MtError('USAGE', `${what} is needed, but ${why}`, instead);
 }
 
-/** All of stdin without its trailing blank lines, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
+/**
+ * Reads stdin without its trailing blank lines, and also as earlier releases did (`former`). Stops reading soon after
+ * `lengthMax` characters.
+ */
 export async function readStdin(lengthMax: number): Promise<Password> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
@@ -188,9 +194,9 @@ export async function readStdin(lengthMax: number): Promise<Password> {
 }
 
 /**
- * One line from the terminal, with nothing echoed. The prompt goes to stderr: stdout carries answers only.
- * @param takesPaste the answer has all lines that arrive together, as those of a pasted mail do.
- * @throws MtError INTERRUPTED on Ctrl-C or the end of input
+ * Prompts for one line without echo. The prompt goes to stderr, since stdout carries only results.
+ * @param takesPaste return all lines that arrive together, as those of a pasted mail do.
+ * @throws MtError INTERRUPTED on Ctrl-C or the end of input.
  */
 export async function askHidden(prompt: string, signal: AbortSignal, takesPaste = false): Promise<string> {
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
@@ -215,7 +221,7 @@ export async function askHidden(prompt: string, signal: AbortSignal, takesPaste 
   }
 }
 
-/** One line from the terminal, seen as it is typed; an empty one is the suggestion. @throws MtError INTERRUPTED */
+/** Prompts for one line, with echo. An empty line selects `suggestion`. @throws MtError INTERRUPTED */
 export async function askLine(what: string, suggestion: string | undefined, signal: AbortSignal): Promise<string> {
   using terminal = closing(createInterface({ input: process.stdin, output: process.stderr, historySize: 0 }));
   return await new Promise<string>((resolve, reject) => {

@@ -23,13 +23,13 @@ interface Definition {
   readonly default?: unknown;
 }
 
-/** Every page of `mt`. */
+/** Returns every manual page of `mt`. */
 export async function mtPages(): Promise<Page[]> {
   const commands = await Promise.all((await loadAll()).map(([name, command]) => commandPage(name, command)));
   return [await frontPage(), ...commands, errorsPage()];
 }
 
-/** A program's own --help, as it prints it. */
+/** Converts a program's --help output to a manual page. */
 export function programPage(name: string, summary: string, help: string): Page {
   const [, usage = '', rest = ''] = /^Usage: ([\s\S]*?)\n\n([\s\S]*)$/.exec(help.trimEnd()) ?? [];
   const lines = usage.split('\n').map((line) => line.trim());

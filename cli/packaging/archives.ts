@@ -20,7 +20,7 @@ const ZIP_VERSION = 20;
 /** 1 January 1980, the first day that a zip archive knows. */
 const ZIP_DAY = 0x21;
 
-/** @param seconds the mtime of all entries, in Unix time. */
+/** Writes a ustar archive. @param seconds the mtime of all entries, in Unix time. */
 export function tar(entries: readonly Entry[], seconds: number): Buffer {
   const parts = entries.flatMap(({ path, content, mode }) => {
     const [prefix, name] = splitName(`./${path}`);
@@ -44,7 +44,7 @@ export function tar(entries: readonly Entry[], seconds: number): Buffer {
   return Buffer.concat([...parts, TAR_END]);
 }
 
-/** ustar stores the start of a long path in a second field. */
+/** Splits a long path into ustar's prefix and name fields. */
 function splitName(path: string): [prefix: string, name: string] {
   if (Buffer.byteLength(path) <= TAR_PATH_MAX) return ['', path];
   const prefix = posix.dirname(path);
@@ -57,7 +57,7 @@ function octal(value: number, digits: number): string {
   return value.toString(8).padStart(digits, '0');
 }
 
-/** The ar format of dpkg: short names, in the given order. */
+/** Writes an ar archive for dpkg: short names, in the given order. */
 export function ar(files: readonly (readonly [name: string, content: Buffer])[], seconds: number): Buffer {
   const parts = files.flatMap(([name, content]) => {
     const fields = [
@@ -71,7 +71,7 @@ export function ar(files: readonly (readonly [name: string, content: Buffer])[],
   return Buffer.concat([Buffer.from('!<arch>\n'), ...parts]);
 }
 
-/** An archive of one file. */
+/** Writes a zip archive of one file. */
 export function zip(name: string, content: Buffer): Buffer {
   const packed = deflateRawSync(content, { level: 9 });
   const common = Buffer.alloc(26);

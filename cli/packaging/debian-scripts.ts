@@ -12,7 +12,7 @@ const SYSTEM_UNITS = "'mt-trackerd@*.service' mt-relay.service mt-keeper.service
 /** The last pattern is what `--at-login` writes. */
 const USER_UNITS = "mt-peerd.service mt-web.service 'mini-torrent*.service'";
 
-/** Registers `mt`, and makes the user of the trackers, who writes their key. */
+/** Registers `mt`, and creates the trackers' system user, who writes their key. */
 const postinst = `#!/bin/sh
 set -e
 if [ "$1" = configure ] || [ "$1" = abort-remove ]; then
@@ -28,7 +28,7 @@ if [ "$1" = configure ] || [ "$1" = abort-remove ]; then
 fi
 `;
 
-/** An upgrade stops nothing: trackers are restarted one at a time by their operator. */
+/** Stops the services at a removal. An upgrade stops nothing: the cluster admin restarts trackers one at a time. */
 const prerm = `#!/bin/sh
 set -e
 if [ "$1" = remove ]; then

@@ -29,11 +29,11 @@ export interface DebianPackage {
   readonly architecture: string;
   readonly executable: Buffer;
   readonly licences: string;
-  /** When it was made (Unix time). */
+  /** The build time, in Unix seconds. */
   readonly seconds: number;
 }
 
-/** The bytes of the .deb file. */
+/** Builds the .deb file. */
 export async function debianPackage(about: DebianPackage): Promise<Buffer> {
   const { version, architecture, seconds } = about;
   const files = installedFiles(about);
@@ -129,7 +129,7 @@ Their copyright notices and licence texts are in licences.txt.gz in this directo
 `;
 }
 
-/** In the format of deb-changelog(5). */
+/** Returns the changelog in the format of deb-changelog(5). */
 function changelog(version: string, seconds: number): string {
   const date = new Date(seconds * 1_000).toUTCString().replace('GMT', '+0000');
   return `mini-torrent (${version}) unstable; urgency=medium\n\n  * Release ${version}. NEWS.gz lists the changes.\n\n -- ${MAINTAINER}  ${date}\n`;

@@ -10,9 +10,9 @@ export const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 export const BLOB_NAME = 'NODE_SEA_BLOB';
 
 /**
- * @param assets by name; `main.cjs` is what runs first.
+ * Builds the blob to inject into a Node of the running version.
+ * @param assets by name; `main.cjs` is the entry point.
  * @param folder a private working directory.
- * @returns what is put into a Node of the version that runs here.
  */
 export function makeBlob(assets: ReadonlyMap<string, Buffer>, folder: string): Buffer {
   const paths = Object.fromEntries([...assets.keys()].map((name) => [name, join(folder, 'assets', name)]));
@@ -28,7 +28,10 @@ export function makeBlob(assets: ReadonlyMap<string, Buffer>, folder: string): B
   return readFileSync(blob);
 }
 
-/** @param node the path of Node for Linux, which this changes. */
+/**
+ * Injects the blob into Node for Linux, and appends the checksum.
+ * @param node the path of that Node, which is modified.
+ */
 export async function linuxExecutable(node: string, blob: Buffer): Promise<Buffer> {
   await inject(node, BLOB_NAME, blob, { sentinelFuse: FUSE });
   const executable = readFileSync(node);

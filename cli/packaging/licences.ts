@@ -39,7 +39,7 @@ export function shippedPackages(): Map<string, LockedPackage> {
   return new Map(Object.entries(packages).filter(isShipped));
 }
 
-/** @param node the licence of Node. */
+/** Returns all licence texts as one document. @param node the licence of Node. */
 export function allLicences(node: string): string {
   const parts = [['mini-torrent', readFileSync(join(ROOT, 'LICENSE'), 'utf8')]];
   for (const [path, { version, license }] of shippedPackages()) {

@@ -15,7 +15,7 @@ here=$(dirname "$(readlink -f "$0")")
 exec "$here/node" "$here/cli/bin/mt.cjs" "$@"
 `;
 
-/** @param addon the name of SQLite's native addon in better-sqlite3. */
+/** Returns the entries of the macOS archive. @param addon the name of SQLite's native addon in better-sqlite3. */
 export function macFiles(node: Buffer, addon: string, licences: string): Entry[] {
   const patterns = [
     ...OWN_FILES,
@@ -39,7 +39,7 @@ export function macFiles(node: Buffer, addon: string, licences: string): Entry[]
   ];
 }
 
-/** @returns their paths. */
+/** Returns the paths of these packages and of their transitive dependencies. */
 function withDependencies(names: readonly string[]): string[] {
   const packages = shippedPackages();
   const paths = new Set(names.map((name) => `node_modules/${name}`));

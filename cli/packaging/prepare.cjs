@@ -1,8 +1,9 @@
-// npm's `prepare` script: builds the programs and their manual pages, in a checkout and in the temporary clone of an install from a git
-// URL. Plain CommonJS, because Node 24 is one of the build tools that may still be missing.
+// npm's `prepare` script: builds the programs and their manual pages, in a checkout and in the temporary clone of an
+// install from a git URL. Plain CommonJS, because Node 24 is one of the build tools that may still be missing.
 //
-// For `npm install -g git+…`, npm runs an inner `npm install` in the clone, which inherits `--global`. So that one installs no build
-// tools, and links the clone into the prefix instead. The outer install would then unpack through that link and delete its target.
+// For `npm install -g git+…`, npm runs an inner `npm install` in the clone, which inherits `--global`. So the inner
+// install adds no build tools, and symlinks the clone into the prefix instead. The outer install would then unpack
+// through that symlink and delete its target.
 'use strict';
 
 const { spawnSync } = require('node:child_process');
@@ -33,7 +34,10 @@ function installBuildTools() {
   if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR_MIN) npm('rebuild', 'node');
 }
 
-/** @returns the empty directory that has replaced the link to this clone; null: there was no such link. */
+/**
+ * Replaces the prefix's symlink to this clone with an empty directory.
+ * @returns its path; null if there was no such symlink.
+ */
 function unlinkFromPrefix() {
   const prefix = process.env.npm_config_global_prefix;
   const places = prefix ? ['lib/node_modules', 'node_modules'].map((modules) => path.join(prefix, modules, name)) : [];
@@ -44,7 +48,10 @@ function unlinkFromPrefix() {
   return link;
 }
 
-/** The link replaced a directory into which the outer install had unpacked some or all of the dependencies. */
+/**
+ * Copies the dependencies into `target`. The symlink had replaced a directory into which the outer install had unpacked
+ * some or all of them.
+ */
 function copyDependencies(target) {
   const { packages } = require('../../package-lock.json');
   fs.rmSync(path.join(target, 'node_modules'), { recursive: true, force: true });

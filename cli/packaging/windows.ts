@@ -31,8 +31,8 @@ export async function windowsIcon(): Promise<Buffer> {
 }
 
 /**
- * node.exe with our programs, name and icon, and without Node's signature, which no changed file matches. postject would leave that
- * signature's entry behind, and misreads a file whose resources have shrunk.
+ * Builds mt.exe: node.exe with our programs, name and icon, and without Node's signature, which no changed file
+ * matches. postject would leave that signature's entry behind, and misreads a file whose resources have shrunk.
  */
 export function windowsExecutable(node: Buffer, blob: Buffer, icon: Buffer): Buffer {
   const fuse = node.indexOf(`${FUSE}:0`);
@@ -61,12 +61,12 @@ export function windowsExecutable(node: Buffer, blob: Buffer, icon: Buffer): Buf
   return Buffer.from(executable.generate());
 }
 
-/** @param folder a private working directory. */
+/** Compiles the launcher. @param folder a private working directory. */
 export function windowsLauncher(icon: Buffer, folder: string): Buffer {
   return compile('launcher', icon, folder, { SHOW_LABEL });
 }
 
-/** @param program the path of mt.exe. */
+/** Compiles the installer. @param program the path of mt.exe. */
 export function windowsInstaller(program: string, icon: Buffer, folder: string, { isCompressed = true } = {}): Buffer {
   return compile('installer', icon, folder, { PROGRAM: program, COMPRESS: isCompressed ? 'auto' : 'off' });
 }

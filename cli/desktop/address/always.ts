@@ -18,13 +18,13 @@ import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import { signAsClient, signAsServer } from './sign.ts';
 
-/** A page on this computer that does not answer by then is gone. */
+/** A local page that does not respond within this time counts as gone. */
 const ANSWER_MS_MAX = 2_000;
 
 const keptSchema = v.object({
   port: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),
   key: v.pipe(v.string(), v.regex(/^[\w-]{32,}$/)),
-  /** `mt daemon start` starts it, and `mt daemon stop` ends it. */
+  /** Whether `mt daemon start` starts the page, and `mt daemon stop` stops it. */
   withDaemon: v.boolean(),
 });
 export type KeptPage = v.InferOutput<typeof keptSchema>;
@@ -45,13 +45,13 @@ export function urlOf({ port, key }: Place): string {
   return `http://127.0.0.1:${port}/#key=${key}`;
 }
 
-/** @param socket of the daemon that the page is for. @returns null when none is kept. */
+/** Reads the stored address of a daemon's permanent page; null if there is none. @param socket the daemon's. */
 export function readKept(socket: string): KeptPage | null {
   return orNull(() => v.parse(keptSchema, JSON.parse(readFileSync(pageFile(socket, 'json'), 'utf8'))));
 }
 
 export function keep(socket: string, page: KeptPage): void {
-  // So the page starts on a full disk too, and can announce it.
+  // Skip an unchanged write, so that the page starts on a full disk too, and can report that.
   if (isDeepStrictEqual(readKept(socket), page)) return;
   makePrivateDirectory(stateDir(process.env));
   replaceFileSync(pageFile(socket, 'json'), JSON.stringify(page));
@@ -62,7 +62,7 @@ export function forget(socket: string): void {
   rmSync(pageFile(socket, 'json'), { force: true });
 }
 
-/** Records that the user wants no permanent page, so that no command starts one unasked. */
+/** Records that the user wants no permanent page, so that no command starts one by itself. */
 export function decline(socket: string): void {
   forget(socket);
   orNull(() => writeFileSync(pageFile(socket, 'declined'), ''));
@@ -79,23 +79,23 @@ export async function iconOfPage(socket: string): Promise<IconState> {
   return answer.output.result.isShown ? 'shown' : 'unavailable';
 }
 
-/** Whether our page answers at that address. Another program would not know its key. */
+/** Reports whether our page is running at that address. Another program would not know its key. */
 export async function isOpen(page: KeptPage): Promise<boolean> {
   return (await meet(page)) !== null;
 }
 
-/** Ends a running page; nothing happens when there is none. */
+/** Stops the page, if it is running. */
 export async function endPage(page: Place): Promise<void> {
   await post(page, '/close');
 }
 
-/** Ends the page that `mt daemon start` has started, if there is one. */
+/** Stops the page that `mt daemon start` has started, if there is one. */
 export async function endPageOfDaemon(socket: string): Promise<void> {
   const kept = readKept(socket);
   if (kept?.withDaemon) await endPage(kept);
 }
 
-/** An address that opens a running page once, without its key (launch-tokens.ts). @returns null when there is none. */
+/** Returns a single-use URL that opens the page without its key (launch-tokens.ts); null if the page is not running. */
 export async function launchUrlOf(page: Place): Promise<string | null> {
   const answer = v.safeParse(launchSchema, await post(page, '/link'));
   return answer.success ? `http://127.0.0.1:${page.port}/open?once=${answer.output.result.once}` : null;
@@ -109,7 +109,10 @@ async function post(page: Place, path: string): Promise<unknown> {
   );
 }
 
-/** Not `fetch`, which is slow to load, and cannot connect under Wine. @returns the answer's JSON. */
+/**
+ * Sends a request to the page's server, and returns the response's JSON. It avoids `fetch`, which is slow to load and
+ * cannot connect under Wine.
+ */
 async function askPage(options: RequestOptions): Promise<unknown> {
   const { request } = process.getBuiltinModule('node:http');
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
@@ -163,7 +166,10 @@ export function pageFile(
   return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.${kind}`);
 }
 
-/** @returns the bearer token of the running page; null if none runs there, or another program does. */
+/**
+ * Authenticates the server at that port.
+ * @returns its bearer token; null if no page runs there, or another program does.
+ */
 async function meet({ port, key }: Place): Promise<string | null> {
   const challenge = newKey();
   try {

@@ -7,7 +7,7 @@ import { isFromOwnUser } from '../../../codec/system/network/connections.ts';
 const TTL_MS = 60_000;
 
 export class LaunchTokens {
-  /** The expiry of each, on the clock of performance.now(). */
+  /** Each token's expiry, by performance.now(). */
   readonly #ends = new Map<string, number>();
 
   make(): string {

@@ -2,14 +2,14 @@
 // page's address, and learns nothing from a proof. Runs in Node and in browsers.
 
 /**
- * The server's answer to a challenge. It includes the port, so that nobody can relay the challenge to a page at another
- * port.
+ * Returns the server's response to a challenge. It covers the port, so that nobody can relay the challenge to a page at
+ * another port.
  */
 export function signAsServer(key: string, port: number, challenge: string): Promise<string> {
   return sign(key, `server ${port} ${challenge}`);
 }
 
-/** The bearer token for one run of a server. @param life that run's identifier. */
+/** Returns the bearer token for one run of a server, given that run's random id. */
 export function signAsClient(key: string, life: string): Promise<string> {
   return sign(key, `guest ${life}`);
 }

@@ -61,7 +61,7 @@ export class DbusMenu {
     });
   }
 
-  /** Call it after `definition` is exported. */
+  /** Replaces the menu's items. Call it after `definition` is exported. */
   show(items: readonly MenuItem[]): void {
     const known = new Map([...this.#items].map(([id, item]) => [JSON.stringify(item), id]));
     this.#items = new Map(items.map((item) => [(item && known.get(JSON.stringify(item))) ?? ++this.#lastId, item]));

@@ -10,7 +10,7 @@ const TITLE = 'mini-torrent';
 const WATCHER = 'org.kde.StatusNotifierWatcher';
 const NOTIFICATIONS = 'org.freedesktop.Notifications';
 const MENU_PATH = '/Menu';
-/** The panel chooses one, and scales it. */
+/** The icon's sizes in pixels. The panel chooses one, and scales it. */
 const SIZES = [22, 48];
 const CALL_MS_MAX = 25_000;
 
@@ -23,7 +23,7 @@ export class LinuxIcon {
   readonly #item: ReturnType<typeof defineInterface>;
   /** Our notifications that are still open, by the service's id. */
   readonly #openNotifications = new Set<unknown>();
-  /** Messages wait for it. */
+  /** Resolves when the D-Bus objects are exported. Messages wait for that. */
   readonly #exported: Promise<void>;
   #view: IconView;
   #isEnded = false;
@@ -81,7 +81,10 @@ export class LinuxIcon {
     this.#menu.show(this.#view.menu);
   }
 
-  /** At login the panel may start after us, and it forgets its icons when it restarts. */
+  /**
+   * Registers the icon now and whenever a panel appears. At login the panel may start after us, and it forgets its
+   * icons when it restarts.
+   */
   async #followPanel(): Promise<void> {
     const bus = this.#bus;
     await bus.addMatch(`type='signal',sender='org.freedesktop.DBus',member='NameOwnerChanged',arg0='${WATCHER}'`);

@@ -32,6 +32,6 @@ export type FromIcon =
 
 export interface IconOwner {
   onMessage(message: FromIcon): void;
-  /** The icon has ended. Called once. */
+  /** Called once, when the icon has exited. */
   onExit(): void;
 }

@@ -37,7 +37,10 @@ const DRAWINGS: Readonly<Record<Shape, { back: Region; colour: Colour; marks: Re
   logo: { back: tile, colour: BLUE, marks: [11, 21].flatMap((x) => [11, 21].map((y) => square([x, y], 4, 2))) },
 };
 
-/** @returns the rows from the top, with the bytes alpha, red, green and blue for each pixel, not premultiplied. */
+/**
+ * Renders an icon.
+ * @returns the rows from the top, with the bytes alpha, red, green and blue for each pixel, not premultiplied.
+ */
 export function drawArgb(shape: Shape, size: number): Buffer {
   const { back, colour, marks, ink = WHITE } = DRAWINGS[shape];
   const pixels = Buffer.alloc(size * size * 4);

@@ -29,7 +29,7 @@ export class StatusIcon {
   #view: IconView | null = null;
   #failures = 0;
   #restartAtMs = 0;
-  /** The notifications that the icon has not answered, by id. */
+  /** The notifications that the icon has not acknowledged, by id. */
   readonly #pending = new Map<number, string>();
   #lastId = 0;
 
@@ -38,14 +38,14 @@ export class StatusIcon {
     this.#onReturn = onReturn;
   }
 
-  /** Call it regularly, because it also starts the icon. */
+  /** Updates the icon. Call it regularly, because it also starts or restarts the icon. */
   show(view: IconView): void {
     if (this.#icon === null) this.#start(view);
     else if (!isDeepStrictEqual(view, this.#view)) this.#post({ type: 'view', view });
     this.#view = view;
   }
 
-  /** For a standstill, which the user must not miss. */
+  /** Shows a warning that the user must not miss, such as a stall: as an alert where notifications are unreliable. */
   warn(text: string): void {
     if (!showAlert(text)) this.notify(text);
   }
@@ -57,7 +57,7 @@ export class StatusIcon {
     else this.#post({ type: 'notify', id, text });
   }
 
-  /** Windows keeps showing the icon of a process that has ended, so wait for this. */
+  /** Removes the icon. Await it before exiting, since Windows keeps showing a dead process's icon. */
   async close(): Promise<void> {
     if (this.#icon === null) return;
     await new Promise<void>((resolve) => {
@@ -103,7 +103,7 @@ export class StatusIcon {
   }
 }
 
-/** Its message loop blocks, so it needs a thread. */
+/** Starts the Windows icon in a thread, because its message loop blocks. */
 function startOnWindows(view: IconView, owner: IconOwner): Icon {
   const bundle = pathToFileURL(join(import.meta.dirname, 'main.cjs')).href;
   return startThread('windows-icon-worker', bundle, { workerData: { view } })
@@ -114,7 +114,10 @@ function startOnWindows(view: IconView, owner: IconOwner): Icon {
 
 let linux: typeof Linux | undefined;
 
-/** It runs in this thread, because another would take 10 MiB. The bundle requires only Node's own modules. */
+/**
+ * Loads the Linux icon's bundle, which requires only Node's own modules. It runs in this thread, because another would
+ * take 10 MiB.
+ */
 function loadLinuxIcon(): typeof Linux.LinuxIcon {
   if (linux === undefined) {
     const filename = 'linux-icon.cjs';

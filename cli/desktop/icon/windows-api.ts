@@ -17,7 +17,7 @@ export const MSG_BYTES = 48;
 const ffi = loadFfi();
 const user32 = ffi.load('user32.dll');
 const shell32 = ffi.load('shell32.dll');
-/** Longer text is cut to fit. */
+/** Declares a fixed-size string field. Longer text is cut to fit. */
 const text = (length: number) => ffi.array('char16_t', length, 'String');
 
 const WNDPROC = ffi.pointer(ffi.proto('intptr_t WNDPROC(intptr_t, uint32_t, uintptr_t, intptr_t)'));
@@ -75,7 +75,10 @@ export const api = {
   trackPopupMenu: user32.func('int TrackPopupMenu(intptr_t, uint32_t, int, int, int, intptr_t, intptr_t)'),
 };
 
-/** A top-level window, because a message-only window receives no broadcast. @param className unique in this process. */
+/**
+ * Creates a hidden top-level window, because a message-only window receives no broadcasts.
+ * @param className unique in this process.
+ */
 export function createHiddenWindow(className: string, procedure: WindowProcedure): Handle {
   const register = user32.func('uint16_t RegisterClassW(WNDCLASSW *)');
   const create = user32.func(

@@ -72,7 +72,10 @@ function onTimer(): void {
   }
 }
 
-/** Windows 11 keeps no balloon in its notification centre, so one that is shown to nobody is lost. */
+/**
+ * Reports when the user returns after being away. Windows 11 keeps no balloon in its notification centre, so an unseen
+ * balloon is lost.
+ */
 function noticeReturn(): void {
   // LASTINPUTINFO: its size, and the tick count of the last input.
   const input = Uint32Array.of(8, 0);

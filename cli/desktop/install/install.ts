@@ -34,7 +34,10 @@ export interface Installed {
   readonly replaced: string | null;
 }
 
-/** @throws MtError VERSION_CONFLICT, NEEDS_ATTENTION, INTEGRITY, DISK_FULL, PERMISSION; or as the new daemon failed to start. */
+/**
+ * Installs this program, and restarts a daemon of the version that it replaces.
+ * @throws MtError VERSION_CONFLICT, NEEDS_ATTENTION, INTEGRITY, DISK_FULL, PERMISSION; or the new daemon's start error.
+ */
 export async function install(context: Context): Promise<Installed> {
   const layout = findLayout();
   const { copy, program, path } = layout;
@@ -65,7 +68,10 @@ export async function install(context: Context): Promise<Installed> {
   return { path, version: VERSION, replaced: replaces ? before : null };
 }
 
-/** What a double-click runs. A server's computer and a package's menu entry get the page even if nothing can be installed. */
+/**
+ * Installs the program and opens the page, for a double-click. A server's computer and a package's menu entry get the
+ * page even if nothing can be installed.
+ */
 export async function installAndOpen(context: Context): Promise<Installed> {
   const { copy, program } = findLayout();
   const open = (mt: readonly string[]): Promise<void> =>
@@ -83,7 +89,10 @@ export async function installAndOpen(context: Context): Promise<Installed> {
   return installed ?? { path: program.at(-1)!, version: VERSION, replaced: null };
 }
 
-/** @throws MtError NEEDS_ATTENTION, PERMISSION */
+/**
+ * Stops the program, and removes it with its menu and login entries. The data stays.
+ * @throws MtError NEEDS_ATTENTION, PERMISSION
+ */
 export async function uninstall(context: Context): Promise<{ removed: string[]; kept: string[] }> {
   const { env } = process;
   const layout = findLayout();
@@ -109,7 +118,10 @@ export async function uninstall(context: Context): Promise<{ removed: string[]; 
   return { removed: hasCopy ? [...removed, program] : removed, kept: [...kept].filter(existsSync) };
 }
 
-/** A reinstalled program is still logged in and skips the set-up. Without the entry, it would stop syncing at the next restart. */
+/**
+ * Restores the login entry that `uninstall` removed. A reinstalled program is still logged in and skips the set-up, so
+ * it would otherwise stop syncing at the next restart.
+ */
 async function restoreLoginEntry(program: readonly string[], { socket, warn }: Context): Promise<void> {
   const marker = removedEntryMarker(socket);
   if (!existsSync(marker)) return;
@@ -136,7 +148,7 @@ function refuseDowngrade(versions: readonly (string | null | undefined)[]): void
   );
 }
 
-/** The old daemon runs until the new program is in place, so a failure needs no restart. */
+/** Swaps in the new program, and then stops the old daemon. In this order, a failure needs no restart. */
 async function replace(copy: Layout['copy'], running: Running, context: Context): Promise<void> {
   const undo = copy && swapIn(await stageProgram(copy.source, copy.target), copy.target);
   try {
@@ -147,7 +159,10 @@ async function replace(copy: Layout['copy'], running: Running, context: Context)
   }
 }
 
-/** Syncing works without these entries, so a failure is a warning. @returns the login entries that start this program. */
+/**
+ * Adds the menu entries, and repoints the login entries. Syncing works without them, so a failure is a warning.
+ * @returns the login entries that start this program.
+ */
 async function addEntries(layout: Layout, { socket, warn }: Context): Promise<string[]> {
   const onError = (error: unknown): void =>
     warn(`${toMtError(fileError(error, 'A menu entry cannot be written')).message}.`);
@@ -168,7 +183,10 @@ async function addEntries(layout: Layout, { socket, warn }: Context): Promise<st
   return names;
 }
 
-/** @param outcome a sentence that says which version the computer has now. */
+/**
+ * Returns a `catch` handler that adds `outcome` to the error's suggestion.
+ * @param outcome a sentence that states which version the computer has now.
+ */
 function failWith(path: string, outcome: string): (cause: unknown) => never {
   return (cause) => {
     const { code, message, suggestion } = toMtError(fileError(cause, `${path} cannot be written`));
@@ -176,7 +194,10 @@ function failWith(path: string, outcome: string): (cause: unknown) => never {
   };
 }
 
-/** One installation at a time: people open a download again when nothing appears at once. @throws MtError */
+/**
+ * Takes the lock that serialises installations: people open a download again when nothing appears at once.
+ * @throws MtError
+ */
 async function lockInstallation(signal: AbortSignal): Promise<Disposable> {
   const directory = stateDir(process.env);
   const path = join(directory, 'install-lock.sqlite');

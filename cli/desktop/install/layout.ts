@@ -8,7 +8,7 @@ import { programDir } from '../../../codec/system/base/places.ts';
 import { thisProgram } from '../../../codec/system/desktop/autostart.ts';
 import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
 
-/** A virus scanner reads all of a new program before its first start. */
+/** The timeout of `mt --version`. A virus scanner reads all of a new program before its first start. */
 const START_MS_MAX = 120_000;
 
 export interface Layout {
@@ -34,17 +34,17 @@ export function findLayout(): Layout {
   return { copy: null, program: thisProgram(), path: thisProgram().at(-1)! };
 }
 
-/** The `mt` of a download that this user has installed. It may not exist. */
+/** Returns the path at which a download installs `mt` for this user. It may not exist. */
 export function copiedMt(): string {
   return join(programDir(process.env), SYSTEM === 'windows' ? 'mt.exe' : 'mt');
 }
 
-/** Not for the single executable. */
+/** Returns the package's root directory. The single executable has none. */
 export function packageRoot(): string {
   return join(dirname(realpathSync(process.argv[1]!)), '..', '..');
 }
 
-/** @returns null unless that file is an `mt` that starts. */
+/** Runs `mt --version` at this path. @returns the version; null unless the file is an `mt` that starts. */
 export function versionOf(path: string): Promise<string | null> {
   return new Promise<string | null>((resolve) => {
     execFile(path, ['--version'], { timeout: START_MS_MAX, windowsHide: true }, (_, stdout) =>

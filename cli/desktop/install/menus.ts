@@ -33,10 +33,10 @@ import { VERSION } from '../../client/version.ts';
 import { copiedMt, type Layout, packageRoot, versionOf } from './layout.ts';
 import { removeProgram, swapIn, temporaryBeside } from './program-files.ts';
 
-/** Node alone is larger, and a script that wraps it is smaller. */
+/** The size above which a file may be the single executable. Node alone is larger, and a wrapper script is smaller. */
 const SINGLE_BYTES_MIN = 50_000_000;
 
-/** @throws MtError, or the system's error. */
+/** Writes the menu entries, the licences and the `mt` symlink. @throws MtError, or the system's error. */
 export async function addMenus(layout: Layout): Promise<void> {
   if (IS_SINGLE && layout.copy) writeFileSync(licencesPath(), readOwnFile('licences.txt', ''));
   if (SYSTEM === 'windows') return await addLauncher();
@@ -49,7 +49,7 @@ export async function addMenus(layout: Layout): Promise<void> {
   if (layout.copy) await linkCommand();
 }
 
-/** @returns the paths that it has removed. */
+/** Removes what `addMenus` wrote. @returns the removed paths. */
 export async function removeMenus(layout: Layout): Promise<string[]> {
   if (SYSTEM === 'windows' && existsSync(launcherPath())) await runLauncher('--unregister');
   const paths = {
@@ -82,7 +82,9 @@ function menuFiles({ copy, program }: Layout): [path: string, text: string][] {
   ];
 }
 
-/** It replaces our own executable of this or an earlier release, and nothing else of that name. */
+/**
+ * Symlinks ~/.local/bin/mt to the installed program. It replaces only our own executable of this or an earlier release.
+ */
 async function linkCommand(): Promise<void> {
   const path = commandPath();
   const found = lstatSync(path, { throwIfNoEntry: false });

@@ -35,7 +35,8 @@ export function isSameProgram(source: string, target: string): boolean {
 }
 
 /**
- * @returns the path of a checked copy of `source` beside `target`.
+ * Copies `source` to a temporary path beside `target`, and verifies the copy.
+ * @returns that path.
  * @throws MtError INTEGRITY, DISK_FULL, PERMISSION; or the system's error.
  */
 export async function stageProgram(source: string, target: string): Promise<string> {
@@ -67,8 +68,9 @@ export async function stageProgram(source: string, target: string): Promise<stri
 }
 
 /**
- * Moves the old program aside first: Windows can rename a running program, but not replace it.
- * @returns a function that puts the old one back. It works until `removeTemporaries`.
+ * Renames the staged program to `target`. The old program moves aside first, since Windows can rename a running program
+ * but not replace it.
+ * @returns an undo function, which works until `removeTemporaries`.
  */
 export function swapIn(staged: string, target: string): () => void {
   const aside = existsSync(target) ? temporaryBeside(target) : null;
@@ -87,19 +89,19 @@ export function swapIn(staged: string, target: string): () => void {
   return undo;
 }
 
-/** It keeps the extension, without which Windows starts no program. */
+/** Returns a temporary path beside `target`. It keeps the extension, without which Windows starts no program. */
 export function temporaryBeside(target: string): string {
   return join(dirname(target), `${TEMPORARY_PREFIX}${randomBytes(4).toString('hex')}-${basename(target)}`);
 }
 
-/** On Windows, a program that still runs stays until the next call. */
+/** Deletes an installation's temporary files. On Windows, a program that still runs stays until the next call. */
 export function removeTemporaries(directory: string): void {
   for (const name of orNull(() => readdirSync(directory)) ?? []) {
     if (name.startsWith(TEMPORARY_PREFIX)) orNull(() => rmSync(join(directory, name), { recursive: true }));
   }
 }
 
-/** Windows cannot delete a running program, so that moves to the temporary directory. */
+/** Deletes a program. Windows cannot delete a running program, so that is moved to the temporary directory. */
 export function removeProgram(path: string): void {
   try {
     rmSync(path, { recursive: true });

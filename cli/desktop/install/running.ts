@@ -15,7 +15,7 @@ import { endOldDaemon } from '../../client/daemon-process.ts';
 import { askSupervisor } from '../../server/socket.ts';
 import { endPage, isOpen, type KeptPage, readKept } from '../address/always.ts';
 
-/** A daemon flushes its downloads before it exits. */
+/** The timeout of a stop. A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;
 const POLL_MS = 50;
 
@@ -31,7 +31,10 @@ export interface Running {
   readonly page: KeptPage | null;
 }
 
-/** @throws MtError NEEDS_ATTENTION while a server runs; DAEMON_UNREACHABLE if the daemon is frozen. */
+/**
+ * Finds the running daemon and page.
+ * @throws MtError NEEDS_ATTENTION while a server runs; DAEMON_UNREACHABLE if the daemon is frozen.
+ */
 export async function findRunning(context: Context): Promise<Running> {
   if (await askSupervisor()) {
     throw new MtError(
@@ -48,7 +51,10 @@ export async function findRunning(context: Context): Promise<Running> {
   };
 }
 
-/** The page goes last, so that it can still warn if the daemon's stop fails. @throws MtError TIMEOUT, INTERRUPTED */
+/**
+ * Stops the daemon and then the page, which can thus still warn if the daemon's stop fails.
+ * @throws MtError TIMEOUT, INTERRUPTED
+ */
 export async function stopRunning({ daemon, page }: Running, context: Context): Promise<void> {
   if (daemon) {
     await withDaemon(context, (client) => client.stopDaemon({ ...context, timeoutMs: STOP_MS_MAX })).catch((error) => {
@@ -62,7 +68,11 @@ export async function stopRunning({ daemon, page }: Running, context: Context): 
   while ((await isOpen(page)) && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
-/** @param units the systemd units that start `program`. A daemon that ran in one returns to it, which restarts it after a crash. */
+/**
+ * Restarts the stopped daemon and page with `program`.
+ * @param units the systemd units that start `program`. A daemon that ran in such a unit returns to it, so that systemd
+ * restarts it after a crash.
+ */
 export async function startAgain(
   { daemon, page }: Running,
   { program, units, socket }: { program: readonly string[]; units: readonly string[]; socket: string },
@@ -75,7 +85,10 @@ export async function startAgain(
   }
 }
 
-/** Runs a command of the installed `mt`, outside the download's directory, which may be deleted next. @throws MtError as it failed. */
+/**
+ * Runs a command of the installed `mt`, outside the download's directory, which may be deleted next.
+ * @throws MtError the command's error.
+ */
 export async function runProgram([executable, ...script]: readonly string[], words: readonly string[]): Promise<void> {
   const child = spawn(executable!, [...script, ...words, '--json'], {
     cwd: homeDir(process.env),
@@ -90,7 +103,7 @@ export async function runProgram([executable, ...script]: readonly string[], wor
   throw error ? MtError.fromWire(error) : new MtError('INTERNAL', `mt ${words[0]} ended with ${code ?? 'a signal'}`);
 }
 
-/** @returns null if no daemon runs. */
+/** Runs `work` with a connection to the daemon. @returns null if no daemon runs. */
 async function withDaemon<T>(context: Context, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
   const client = await ControlClient.open(context.socket, context).catch((error: unknown) => {
     // A frozen daemon has the same code, and would go on running the old version.

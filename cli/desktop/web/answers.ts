@@ -1,10 +1,11 @@
-// The types of what the page's server reports about this computer, beside the daemon's answers (codec/control/control-api.ts).
+// The types of what the page's server reports about this computer, besides the daemon's results
+// (codec/control/control-api.ts).
 export interface Computer {
   readonly version: string;
   readonly home: string;
   /** Where downloads go unless another place is chosen. */
   readonly downloads: string;
-  /** A daemon has run here, so one that does not answer has stopped. */
+  /** A daemon has run here, so if none responds, it has stopped. */
   readonly is_set_up: boolean;
 }
 
@@ -20,9 +21,9 @@ export interface Folder {
   readonly path: string;
   readonly parent: string | null;
   readonly entries: readonly FolderEntry[];
-  /** Entries beyond the limit. */
+  /** The number of entries beyond the limit. */
   readonly more: number;
-  /** Only those whose names begin as the end of the path that was asked for. */
+  /** Whether the entries are filtered by the requested path's last component, as a prefix. */
   readonly is_part: boolean;
 }
 

@@ -14,7 +14,7 @@ const READ_SIZE = 256 * 1024;
 
 const entrySchema = v.strictObject({ group_id: idSchema, path: v.string() });
 
-/** @throws MtError PATH_NOT_FOUND */
+/** Looks up the group entry that a request names. @throws MtError PATH_NOT_FOUND */
 export async function findEntry(
   request: unknown,
   daemon: DaemonClient,
@@ -27,14 +27,14 @@ export async function findEntry(
   throw new MtError('PATH_NOT_FOUND', `${path} is no longer in ${group_id}`);
 }
 
-/** @returns the absolute path of a group's entry. @throws MtError PATH_NOT_FOUND */
+/** Returns the absolute local path of a group's entry. @throws MtError PATH_NOT_FOUND */
 export async function locate(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
   const { path, local_path } = (await findEntry(request, daemon, signal)).entry;
   if (local_path) return local_path;
   throw new MtError('PATH_NOT_FOUND', `${path} is not on this computer`, 'Download it first.');
 }
 
-/** @throws MtError FORBIDDEN for anything but a document or a media file. */
+/** Opens a file in its default app. @throws MtError FORBIDDEN for anything but a document or a media file. */
 export async function openDocument(path: string): Promise<void> {
   const head = await withFile(path, async (file) => {
     const { buffer, bytesRead } = await file.read({ length: 1_024, position: 0 });
@@ -48,7 +48,10 @@ export async function openDocument(path: string): Promise<void> {
   );
 }
 
-/** The file as it is now. A read fails once the file has changed. @throws MtError PATH_NOT_FOUND */
+/**
+ * Returns a local file's current version for serving. A read fails once the file has changed.
+ * @throws MtError PATH_NOT_FOUND
+ */
 export async function servableOnDisk(path: string): Promise<Servable> {
   const tagOf = ({ ino, size, mtimeMs }: Stats) => `${ino}-${size}-${mtimeMs}`;
   const stats = await withFile(path, async (_file, found) => found);

@@ -33,7 +33,10 @@ export interface DroppedPart {
   readonly mtimeMs: number | null;
 }
 
-/** @throws MtError INVALID_NAME, DISK_FULL, PERMISSION; what came of the batch is removed. */
+/**
+ * Writes one part of a dropped file.
+ * @throws MtError INVALID_NAME; DISK_FULL or PERMISSION, after removing the whole batch.
+ */
 export async function receivePart(part: DroppedPart, daemon: DaemonClient): Promise<void> {
   const { batch, path, offset, content, mtimeMs } = part;
   const parts = path.normalize('NFC').split('/');
@@ -70,7 +73,7 @@ interface Batch {
 }
 const batches = new Map<string, Batch>();
 
-/** Discards the copy unless the page continues soon, since its tab may have been closed. */
+/** Schedules the batch to be discarded unless the page continues soon, since its tab may have been closed. */
 function expect(batch: string, path: string, daemon: DaemonClient): void {
   clearTimeout(batches.get(batch)?.timer);
   const timer = setTimeout(() => void discard(batch, daemon).catch(() => {}), IDLE_MS_MAX).unref();
@@ -109,7 +112,7 @@ const shareSchema = v.strictObject({
   force: v.optional(v.boolean()),
 });
 
-/** Gives what was received its final name, and shares it. The page may ask again, with `replace`. */
+/** Gives a received item its final name, and shares it. The page may retry with `replace`. */
 export async function shareReceived(
   request: unknown,
   { daemon, signal, onEvent }: { daemon: DaemonClient; signal: AbortSignal; onEvent: (event: object) => void },
@@ -138,7 +141,7 @@ const addSchema = v.strictObject({
   existing: v.picklist(['refuse', 'replace', 'keep']),
 });
 
-/** Moves what was received into the group's synced folder. After DESTINATION_EXISTS the page may ask again. */
+/** Moves a received item into the group's synced folder. After DESTINATION_EXISTS the page may retry. */
 export async function addReceived(
   request: unknown,
   daemon: DaemonClient,
@@ -168,7 +171,10 @@ async function place(batch: string, name: string, groupId: string): Promise<stri
   return path;
 }
 
-/** An earlier file of this name stays where it is: others may be fetching it. */
+/**
+ * Returns `folder`, or a numbered subdirectory in which the name is free. An earlier file of this name stays, since
+ * others may be fetching it.
+ */
 async function freeFolder(folder: string, name: string): Promise<string> {
   for (let number = 1; ; number++) {
     const candidate = number === 1 ? folder : join(folder, String(number));

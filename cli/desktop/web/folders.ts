@@ -13,7 +13,10 @@ const ENTRIES_MAX = 2_000;
 /** Counting stops here, so that the user is not kept waiting. */
 const COUNTED_MAX = 100_000;
 
-/** Creates the download directory if it is missing. A download would otherwise become a file of that name. */
+/**
+ * Describes this computer for the page. It also creates the download directory, since a download would otherwise become
+ * a file of that name.
+ */
 export async function aboutComputer(env: NodeJS.ProcessEnv, socket: string): Promise<Computer> {
   const downloads = downloadsDir(env);
   await mkdir(downloads, { recursive: true }).catch(() => {});
@@ -46,7 +49,7 @@ export async function listFolder(asked: string): Promise<Folder> {
   return { path, parent: parent === path ? null : parent, entries, more, is_part: beginning !== '' };
 }
 
-/** As sharing it would: with hidden files, and without following symlinks. */
+/** Counts a directory's files and bytes as sharing would: with hidden files, and without following symlinks. */
 export async function measureFolder(path: string, signal: AbortSignal): Promise<FolderSize> {
   let files = 0;
   let bytes = 0;

@@ -23,7 +23,7 @@ interface Grant {
 export class Previews {
   readonly #grants = new LRUCache<string, Grant>({ max: GRANTS_MAX });
 
-  /** @returns the address. @throws MtError PATH_NOT_FOUND, NO_SEEDERS */
+  /** Creates a preview URL for the requested file. @throws MtError PATH_NOT_FOUND, NO_SEEDERS */
   async grant(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
     const grant = await chooseSource(request, daemon, signal);
     const token = randomBytes(24).toString('base64url');
@@ -43,8 +43,9 @@ export class Previews {
 }
 
 /**
- * The group's version comes through the daemon's verified reader. The disk is read directly only for what that cannot verify: a local file
- * that differs from the group's, or one that the trackers cannot be asked about.
+ * Chooses where a preview is read from. The group's version comes through the daemon's verified reader. The disk is
+ * read directly only for what that cannot verify: a local file that differs from the group's, or any file while the
+ * trackers are unreachable.
  */
 async function chooseSource(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<Grant> {
   const { groupId, entry, isOffline } = await findEntry(request, daemon, signal);
@@ -55,7 +56,7 @@ async function chooseSource(request: unknown, daemon: DaemonClient, signal: Abor
     const tree = new RemoteTree(daemon, groupId, null);
     const node = await tree.find(path, signal);
     if (node.kind !== 'file') throw new MtError('INVALID_ARGUMENT', `${path} is a directory`);
-    // A browser does not say why an image or a video failed, so the first byte is read here.
+    // A browser does not report why an image or a video failed, so the first byte is read here.
     await tree.read(node, { first: 0, length: Math.min(1, node.size) }, async () => {}, signal);
     return { path, file: servableOf(tree, node) };
   } catch (error) {

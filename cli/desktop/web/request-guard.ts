@@ -27,7 +27,10 @@ export function hostsOf(port: number, proxied: string | undefined): ReadonlySet<
   return new Set(proxied === undefined ? own : [...own, proxied.toLowerCase(), `${proxied.toLowerCase()}:${port}`]);
 }
 
-/** @returns the HTTP status with which to refuse the request, or null to accept it. */
+/**
+ * Checks a request's Host, Origin and token.
+ * @returns the HTTP status with which to refuse it, or null to accept it.
+ */
 export function refusal(
   { hosts, tokens }: Allowed,
   { host, origin, authorization, isPublic }: RequestFacts,

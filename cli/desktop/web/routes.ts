@@ -1,6 +1,5 @@
-// The routes of the page's server: everything that `mt` can ask the daemon, and local operations (browsing folders,
-// receiving dropped files, starting the daemon). Answers are JSON lines: any number of {"event"}, then {"result"} or
-// {"error"}.
+// The routes of the page's server: the daemon's control methods, and local operations (browsing folders, receiving
+// dropped files, starting the daemon). Responses are JSON lines: any number of {"event"}, then {"result"} or {"error"}.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as v from 'valibot';
 import { decodeInvitation, isServerCode } from '../../../codec/auth/invitation.ts';
@@ -27,7 +26,7 @@ export interface RouteContext {
   readonly daemon: DaemonClient;
   readonly launchTokens: LaunchTokens;
   readonly previews: Previews;
-  /** Ends the page's server. */
+  /** Stops the page's server. */
   readonly onClose: () => void;
   readonly isIconShown?: () => boolean;
   /** Aborted when the browser no longer waits. */
@@ -46,14 +45,14 @@ const ROUTES: Readonly<Record<string, Route>> = {
   'GET /folder': async (request, response) => finish(response, await listFolder(queryOf(request, 'path'))),
   'GET /size': async (request, response, { signal }) =>
     finish(response, await measureFolder(queryOf(request, 'path'), signal)),
-  /** As the daemon of this socket ran last; on a new installation an invitation says where the trackers are. */
+  /** Starts the daemon as it last ran. On a new installation, an invitation supplies the trackers' addresses. */
   'POST /start': async (request, response, { daemon, signal }) => {
     const { code } = v.parse(startSchema, await readJson(request));
     if (code === undefined) await startDaemon(['--socket', daemon.socketPath]);
     else await startForCode(code, daemon, signal);
     finish(response, {});
   },
-  /** Refuses a mistyped code, and asks nobody. */
+  /** Validates a code locally, without contacting a server. */
   'POST /read-code': async (request, response) => {
     const { code = '' } = v.parse(startSchema, await readJson(request));
     finish(response, { is_server_code: isServerCode(decodeInvitation(code)) });
@@ -115,7 +114,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
 };
 
-/** Never throws: an unparsable URL (`//`) yields a path that matches no route. */
+/** Returns a request's path. It never throws: an unparsable URL (`//`) yields a path that matches no route. */
 export function pathOf({ url = '/' }: IncomingMessage): string {
   return url.split('?', 1)[0]!;
 }
@@ -124,7 +123,7 @@ export function queryOf({ url = '/' }: IncomingMessage, name: string): string {
   return new URLSearchParams(url.slice(url.indexOf('?') + 1)).get(name) ?? '';
 }
 
-/** @throws MtError USAGE if there is no such route. */
+/** Returns a request's handler. @throws MtError USAGE if there is no such route. */
 export function routeFor(request: IncomingMessage): Route {
   const pathname = pathOf(request);
   const asked = /^\/ask\/(\w+)$/.exec(pathname)?.[1];
@@ -143,7 +142,7 @@ function atLoginOf(socket: string): AtLogin {
   return { is_on: startsAtLogin(socket), is_by_server: isServers && serverStartsAtLogin(), warning: null };
 }
 
-/** A running daemon switches to the code's cluster if it is unused. */
+/** Starts a daemon in the code's cluster. A running daemon is switched to that cluster if it is unused. */
 async function startForCode(code: string, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const cluster = decodeInvitation(code);
   const status = await daemon.ask('status', {}, { signal }).catch(() => null);

@@ -1,5 +1,5 @@
-// The page's server: a process of its own beside the daemon, which speaks to the daemon's socket as `mt` does. It listens on loopback,
-// serves the page's files, and passes on what the page asks (routes.ts). Nothing leaves without the key (request-guard.ts).
+// The page's server: a separate process that uses the daemon's socket as `mt` does. It listens on loopback, serves the
+// page's files, and forwards the page's requests (routes.ts). No data is served without the key (request-guard.ts).
 
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -17,14 +17,14 @@ import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
 
 export interface PageOptions {
   readonly daemon: DaemonClient;
-  /** 0: any free one. */
+  /** 0 for any free port. */
   readonly port: number;
   readonly host: string | undefined;
   /** Where the page's files are, built by esbuild.config.ts. */
   readonly files: string;
   /** The page's key. Default: a new random one. */
   readonly key?: string | undefined;
-  /** Called when an authorised client asks the server to stop. */
+  /** Called when an authorised client requests a stop. */
   readonly onClose: () => void;
   readonly isIconShown?: () => boolean;
 }
@@ -44,7 +44,7 @@ const WHO = '/who';
 /** The route that redeems a launch URL (launch-tokens.ts). Its `to` is the page's first route. */
 const OPEN = '/open';
 
-/** @throws MtError ADDRESS_IN_USE, PERMISSION */
+/** Starts the page's server on loopback. @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startPage(options: PageOptions): Promise<RunningPage> {
   const { port, host, files, key = newKey() } = options;
   const pages = loadPage(ownFileReaders('web/', files));

@@ -12,7 +12,7 @@ import { isGateway } from './mode.ts';
 
 const KEY_NAME = 'mini-torrent key';
 
-/** What the server or the daemon refused, in words for people. */
+/** An error of the server or the daemon, with its message formatted for the page. */
 export class AnswerError extends Error {
   readonly code: string;
   /** The name of its cause, if it has one. */
@@ -67,7 +67,7 @@ interface RequestOptions<E = never> {
   readonly signal?: AbortSignal;
 }
 
-/** @throws AnswerError */
+/** Calls a control method through the page's server. @throws AnswerError */
 export async function ask<M extends keyof ControlApi & string>(
   method: M,
   params: Params<ControlApi, M>,
@@ -77,8 +77,8 @@ export async function ask<M extends keyof ControlApi & string>(
 }
 
 /**
- * Prepares a request for polling.
- * @returns a function that resolves to null if the answer is unchanged, which saves parsing a long listing again.
+ * Creates a function for polling a method. It resolves to null if the response is unchanged, which saves parsing a long
+ * listing again.
  */
 export function repeatedly<M extends keyof ControlApi & string>(method: M) {
   let before = '';
@@ -90,12 +90,12 @@ export function repeatedly<M extends keyof ControlApi & string>(method: M) {
   };
 }
 
-/** @throws AnswerError */
+/** Sends a request to the page's server, and returns its result. @throws AnswerError */
 export async function request<R, E = never>(method: string, path: string, options: RequestOptions<E> = {}): Promise<R> {
   return JSON.parse(await answerTo(method, path, options)).result;
 }
 
-/** @returns the line with the result. */
+/** Sends a request, dispatches its events, and returns the unparsed line with the result. */
 async function answerTo<E>(method: string, path: string, options: RequestOptions<E>): Promise<string> {
   const { body = null, onEvent, signal = null } = options;
   try {
@@ -119,7 +119,7 @@ async function answerTo<E>(method: string, path: string, options: RequestOptions
   throw new AnswerError(UNREACHABLE);
 }
 
-/** A restarted server needs a new token. */
+/** Sends a request with the bearer token. After a 401 it retries with a new token, which a restarted server needs. */
 async function send(path: string, request: RequestInit): Promise<Response> {
   const isFirst = token === null;
   token ??= makeToken();

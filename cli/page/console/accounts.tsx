@@ -4,7 +4,7 @@ import { ask } from '../api/server.ts';
 import { accounts, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 
-/** The lists show ids until it is done. */
+/** Loads the display names of all accounts. Until then, the lists show ids. */
 export async function loadAccounts(): Promise<void> {
   const asker = userId.value;
   const found = new Map<string, string | null>();
@@ -13,7 +13,7 @@ export async function loadAccounts(): Promise<void> {
 }
 
 export async function findPerson(id: string): Promise<Person | null> {
-  // Ids come in order, and the id without its last letter comes before it.
+  // Ids are sorted, so the id without its last letter is a cursor just before it.
   for await (const person of peopleWith(id, id.slice(0, -1) || null)) if (person.user_id === id) return person;
   return null;
 }

@@ -1,5 +1,6 @@
-// The dialog of an operator's action. It says what will happen, asks for the app's code if the server wants one, and shows the result.
-// Its button works only once the preview is shown, so nobody accepts a loss that was not named.
+// The dialog of an operator's action. It previews the effect, prompts for a second-factor code if the server requires
+// one, and shows the result. Its button works only once the preview is shown, so nobody accepts a loss that was not
+// named.
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
@@ -12,7 +13,7 @@ import { CodeField } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { changeCount } from './pages.tsx';
 
-/** The dialog belongs to no row, since a change may remove that row while its result is shown. */
+/** The open dialog. It belongs to no row, since a change may remove that row while its result is shown. */
 const opened = signal<ComponentChildren>(null);
 
 export function openAction(dialog: ComponentChildren): void {
@@ -30,7 +31,7 @@ export function OpenedAction() {
 
 interface ActionButtonProps {
   readonly text: string;
-  /** Its object, for screen readers. */
+  /** What the action applies to, for screen readers. */
   readonly of?: string;
   readonly isMain?: boolean;
   /** The dialog. */
@@ -60,7 +61,7 @@ interface ActionProps<P> {
   readonly isDanger?: boolean;
   /** The choices, above the preview. */
   readonly fields?: ComponentChildren;
-  /** Asks what would happen. It runs again when `previewKey` changes. */
+  /** Requests a dry run. It runs again when `previewKey` changes. */
   readonly preview?: () => Promise<P>;
   readonly previewKey?: string;
   readonly run: (code: { readonly otp?: string }, plan: P) => Promise<Outcome>;
@@ -131,7 +132,10 @@ function usePreview<P>({ preview, previewKey = '' }: ActionProps<P>) {
   };
 }
 
-/** `withCode` gives null if the server wants a code. Each code works once, so none is sent again. */
+/**
+ * Manages the second-factor field. `withCode` returns null if the server requires a code. Each code works once, so none
+ * is sent again.
+ */
 function useCode() {
   const [demand, setDemand] = useState<{ refusal: string | null } | null>(null);
   const [typed, setTyped] = useState('');

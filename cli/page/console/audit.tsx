@@ -81,7 +81,7 @@ interface IdFilterProps {
   readonly onChange: (choice: Choice) => void;
 }
 
-/** The account and the group are typed, since those that were removed are in the trail too. */
+/** A filter for an account or a group. It takes free text, since removed accounts and groups are in the trail too. */
 function IdFilter({ text, kind, known, onChange }: IdFilterProps) {
   const list = useId();
   const [typed, setTyped] = useState('');
@@ -122,7 +122,10 @@ async function choiceOf(typed: string, kind: IdFilterProps['kind'], known: IdFil
   return { id: null, problem };
 }
 
-/** True also if the request fails, so that the list asks again and shows the error. */
+/**
+ * Reports whether the trail has events of this id. Also true if the request fails, so that the list retries and shows
+ * the error.
+ */
 async function isInTrail(kind: IdFilterProps['kind'], id: string): Promise<boolean> {
   const filter = { since: null, user_id: kind === 'account' ? id : null, group_id: kind === 'group' ? id : null };
   const page = await ask('operator_audit', { ...filter, after: null }).catch(() => null);
@@ -140,7 +143,7 @@ function AuditRow({ event }: { event: AuditEvent }) {
   );
 }
 
-/** The file is offered only once it is whole. */
+/** Exports the trail as CSV. The file is offered only once it is complete. */
 function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void }) {
   const [count, setCount] = useState(0);
   const [made, setMade] = useState<{ url: string; head: string } | 'failed' | null>(null);
@@ -179,7 +182,7 @@ function ExportDialog({ filter, onClose }: { filter: Filter; onClose: () => void
   );
 }
 
-/** Each page becomes a Blob at once, which the browser may keep on its disk. */
+/** Reads the trail into a CSV file. Each page becomes a Blob at once, which the browser may keep on its disk. */
 async function exportAudit(filter: Filter, onCount: (count: number) => void, signal: AbortSignal) {
   const parts = [new Blob([AUDIT_CSV_HEADER])];
   let count = 0;

@@ -10,7 +10,7 @@ import { ActionButton, ActionDialog } from './action.tsx';
 import { counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
 import { Details, PagedList } from './pages.tsx';
 
-/** @param userId null: everybody's. */
+/** Lists a user's computers, or everybody's if `userId` is null. */
 export function ComputerList({ userId }: { userId: string | null }) {
   const load = async (after: string | null) => {
     const { computers, next } = await ask('operator_computers', { user_id: userId, after });

@@ -19,7 +19,7 @@ export function Effects({ lines }: { lines: readonly (string | false)[] }) {
   );
 }
 
-/** "1 link ends.", "2 links end.", or false for none. @param verbs for one, and for several. */
+/** Formats a count as a sentence: "1 link ends.", "2 links end.", or false for 0. @param verbs singular and plural. */
 export function counted(count: number, noun: string, verbs: readonly [string, string]): string | false {
   return count > 0 && `${plural(count, noun)} ${verbs[count === 1 ? 0 : 1]}.`;
 }
@@ -28,7 +28,10 @@ export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
   return only_copies.length + unnamed;
 }
 
-/** Only files of the operator's own groups are named. @param fate completes "1 file is on no other computer". */
+/**
+ * Warns of files that have no other copy, naming only those in the operator's own groups.
+ * @param consequence completes "1 file is on no other computer".
+ */
 export function OnlyCopies({ copies, fate }: { copies: Copies; fate: string }) {
   const count = countCopies(copies);
   if (count === 0) return null;

@@ -4,16 +4,16 @@ import { groupLabel, groupName } from '../state/names.ts';
 import { groups } from '../state/store.ts';
 import { SearchField } from './pages.tsx';
 
-/** Of the groups without a tick. */
+/** The most unticked groups that are shown. */
 const SHOWN_MAX = 12;
 
 interface TicksProps {
   readonly legend: string;
   readonly ticked: readonly string[];
   readonly tickedMax?: number;
-  /** Whose groups they are. Those that this account owns are marked. */
+  /** The account whose groups are shown. Those that it owns get a label. */
   readonly userId?: string;
-  /** A box changes only when `ticked` does. */
+  /** Called on a click. A box changes only when `ticked` does. */
   readonly onToggle: (groupId: string) => void;
 }
 

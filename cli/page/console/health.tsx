@@ -70,7 +70,7 @@ export function HealthView() {
   );
 }
 
-/** A warning's message is for a shell on the server, where most are put right. */
+/** Lists the server's warnings. Their messages are written for a shell on the server, where most are fixed. */
 function Warnings({ server }: { server: Server }) {
   const { warnings, at } = server;
   const gaps = gapsOf(server);
@@ -107,7 +107,7 @@ function Warnings({ server }: { server: Server }) {
   );
 }
 
-/** What has not failed, and still leaves the server's data without a second copy. */
+/** Returns the gaps in the server's protection: nothing has failed, but some data has no second copy. */
 function gapsOf({ version, offsite, last_backup_at }: Server): (readonly [title: string, advice: string])[] {
   const gaps: [string, string][] = [];
   if (version === null) return gaps;

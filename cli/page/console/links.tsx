@@ -13,7 +13,7 @@ const KINDS: Readonly<Record<OperatorLink['kind'], string>> = {
   upload: 'takes uploads',
 };
 
-/** @param userId null: everybody's. */
+/** Lists a user's links, or everybody's if `userId` is null. */
 export function LinkList({ userId }: { userId: string | null }) {
   const load = async (after: string | null) => {
     const { links, next } = await ask('operator_links', { user_id: userId, after });

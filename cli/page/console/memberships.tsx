@@ -69,7 +69,10 @@ export function TakeOutDialog({ groupId, id }: Membership) {
   );
 }
 
-/** @param isLeaving the operator wanted to take the owner out, which needs another owner first. */
+/**
+ * The dialog that changes a group's owner.
+ * @param isLeaving the operator tried to remove the owner, which needs another owner first.
+ */
 export function OwnerDialog({
   groupId,
   owner,

@@ -26,11 +26,11 @@ interface PagedListProps<R> {
 export function PagedList<R>({ query, load, empty, children }: PagedListProps<R>) {
   const [shown, setShown] = useState<Page<R> | null>(null);
   const [problem, setProblem] = useState<AnswerError | null>(null);
-  /** An answer to an earlier request is dropped. */
+  /** Numbers the requests, so that a stale response is dropped. */
   const requestCount = useRef(0);
   const shownQuery = useRef(query);
 
-  /** Loads pages behind `start`, at least one, until there are `wanted` rows. */
+  /** Loads the pages after `start`, at least one, until there are `wanted` rows. */
   const extend = async (start: Page<R>, wanted: number) => {
     const request = ++requestCount.current;
     try {

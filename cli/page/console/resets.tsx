@@ -5,7 +5,7 @@ import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { ActionDialog } from './action.tsx';
 import { counted, Effects, ServerLogout } from './effects.tsx';
 
-/** A reset logs out the same computers as a suspension. */
+/** Previews a reset as a suspension, which logs out the same computers. */
 const previewLogout = (id: string) => ask('operator_suspend', { user_id: id, dry_run: true });
 const logoutLine = (count: number) =>
   counted(count, 'login', ['on a computer or browser ends', 'on computers and browsers end']);
@@ -95,7 +95,7 @@ export function ResetAppDialog({ id }: { id: string }) {
   );
 }
 
-/** @param code with the gateway's address, if there is one. */
+/** Shows a login code to pass on. @param code its URL at the gateway, if there is one. */
 export function LoginCode({ id, code }: { id: string; code: string }) {
   return (
     <>

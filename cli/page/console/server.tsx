@@ -65,7 +65,10 @@ export function ServerView() {
   );
 }
 
-/** @param canSetUp whether an app that is set up in this session counts. */
+/**
+ * Reminds an operator to set up an authenticator app.
+ * @param canSetUp whether an app set up in this session is valid for the role.
+ */
 function AppNeeded({ canSetUp }: { canSetUp: boolean }) {
   const hasOtherApp = factorStatus.value?.app === true;
   return (
