@@ -12,7 +12,10 @@ import type { Workspace } from './workspace/workspace.ts';
 const PAGE_ROWS = 10_000;
 const IS_PENDING = `state <> 'synced' AND state IN (${PENDING.map((state) => `'${state}'`)})`;
 
-/** @param which `unsynced`: only the rows whose local side may differ from the group's tree. */
+/**
+ * Returns the rows that match a query.
+ * @param which `unsynced`: only the rows whose local side may differ from the group's tree.
+ */
 export async function findRows(
   space: Workspace,
   { scope, text }: EntryQuery,
@@ -53,7 +56,10 @@ export async function findRows(
   return [...rows.values()];
 }
 
-/** The most urgent state of a directory's descendants; null if none has a problem, is a conflict copy or is pending. */
+/**
+ * Returns the most urgent state of a directory's descendants; null if none has a problem, is a conflict copy or is
+ * pending.
+ */
 export function stateBelow({ trees, db }: Workspace, directory: string): 'problem' | 'conflict' | 'pending' | null {
   // '0' follows '/'. Each test is two seeks in a partial index.
   const has = (condition: string): string =>

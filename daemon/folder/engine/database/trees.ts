@@ -42,18 +42,23 @@ import { IS_SHARED, Tallies } from './tallies.ts';
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
 const CACHED_ROWS_MAX = 4_096;
-/** A hard-linked or duplicated file may have thousands of rows, and any few of them will do. */
+/**
+ * The most rows that a lookup returns. A hard-linked or duplicated file may have thousands of rows, and any few of them
+ * will do.
+ */
 const MATCHES_MAX = 16;
-/** Files that count as shared although the remote tree lacks them, as while it is being loaded. */
+/**
+ * The SQL condition for files that count as shared although the remote tree lacks them, as while it is being loaded.
+ */
 const IS_STILL_HELD = `state = 'dirty' AND state <> 'synced' AND size IS NULL AND base IS NOT NULL AND held IS NOT NULL
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
 const MAY_BE_BEHIND: readonly RowState[] = [...PENDING.filter((state) => state !== 'leaving'), 'problem'];
 const IS_BEHIND = `state <> 'synced' AND state IN (${MAY_BE_BEHIND.map((state) => `'${state}'`)}) AND behind = 1`;
-/** '0' follows '/'. */
+/** The SQL condition for the rows below @path. '0' is the character after '/'. */
 const IS_BELOW = `(parent = @path OR (parent >= @path || '/' AND parent < @path || '0'))`;
-/** One text for a whole directory. A name has no slash, and a stamp needs none. */
+/** The query for a directory's stamps, as one slash-separated string. A name has no slash, and a stamp needs none. */
 const STAMPS = `SELECT count(*), group_concat(name || '/' || replace(${STORED_STAMP}, '/', ''), '/') FILTER (WHERE ${IS_PLAIN_FILE})
   FROM entries WHERE parent = ?`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
@@ -65,19 +70,19 @@ export class Trees implements TreeView {
   isBaseChanged = false;
   /** A remote entry has changed, or may be wanted now, since the last checkpoint. */
   isRemoteChanged = false;
-  /** Rises with every change that a waiting row may depend on. */
+  /** Incremented by every change that a waiting row may depend on. */
   changeCount = 0;
   readonly #db: FolderDb;
   readonly #contents: Contents;
   readonly #statements = new StatementCache((sql) => this.#db.sql.prepare(sql));
-  /** Of whole rows, by their condition. */
+  /** The statements that read whole rows, by their condition. */
   readonly #reads = new StatementCache((sql) => this.#db.sql.prepare(sql).raw());
   readonly #onBug: (error: Error) => void;
   readonly #writer: RowWriter;
   readonly #splits: SplitMoves;
   /** Rows that were read after `wake` had changed them. */
   readonly #woken = new WeakSet<Row>();
-  /** States that no row has. A round asks about each state many times. */
+  /** States that no row has. A round checks each state many times. */
   readonly #emptyStates = new Set<RowState>();
   readonly #byInode = new KeyCache({
     keysOf: inodeKeysOf,
@@ -96,7 +101,7 @@ export class Trees implements TreeView {
     outdatedPaths: () => this.#pathsOf(`${IS_SHARED} AND remote <> '='`),
     ignoredPaths: () => this.#pathsOf(`state = 'ignored' AND state <> 'synced'`),
   });
-  /** No row has a problem. Every report and every round asks. */
+  /** Caches that no row has a problem, which every report and every round checks. */
   #hasNoProblem = false;
   #arrivals: Set<string> | null = null;
   /** No directory at or above this path has a problem to decide again. */
@@ -104,7 +109,7 @@ export class Trees implements TreeView {
   #cache = new Map<string, Row>();
   #olderCache = new Map<string, Row>();
 
-  /** @param onBug told of an illegal change of a row's state. */
+  /** @param onBug called on an illegal change of a row's state. */
   constructor(db: FolderDb, contents: Contents, onBug: (error: Error) => void = () => {}) {
     this.#onBug = onBug;
     this.#db = db;
@@ -131,7 +136,7 @@ export class Trees implements TreeView {
     return this.#remember(row ?? emptyRow(path));
   }
 
-  /** Reads the rows that `get` is about to be asked for, with one statement. */
+  /** Reads these paths' rows into the cache with one statement. */
   preload(paths: readonly string[]): void {
     const unknown = paths.filter((path) => !this.#inMemory(path));
     if (unknown.length < 2 || this.#splits.all.size > 0) return;
@@ -149,7 +154,10 @@ export class Trees implements TreeView {
     return [...rows, ...plain.map((stored) => halvesOf(decodeRow(stored), split).arrived)];
   }
 
-  /** As `children`, for a scan. Of a plain file it gives only the stored stamp, by name, since decoding a row costs more than a `stat`. */
+  /**
+   * Returns a directory's rows for a scan. A plain file has only its stored stamp, by name, since decoding a row costs
+   * more than a `stat`.
+   */
   stampedChildren(path: string): { stamps: Map<string, string>; others: Row[] } {
     const stamps = new Map<string, string>();
     if (this.#splits.around(path)) return { stamps, others: this.children(path) };
@@ -159,7 +167,7 @@ export class Trees implements TreeView {
     return { stamps, others: count === stamps.size ? [] : this.#select(`parent = ? AND NOT ${IS_PLAIN_FILE}`, path) };
   }
 
-  /** The empty row of a path that `children` did not list, without another query. */
+  /** Returns the empty row of a path that `children` did not list, without another query. */
   absent(path: string): Row {
     return this.#remember(emptyRow(path));
   }
@@ -169,23 +177,28 @@ export class Trees implements TreeView {
     return this.#prepare('SELECT 1 FROM entries WHERE parent = ? LIMIT 1').get(path) !== undefined;
   }
 
-  /** Unlike `hasChildren`, it also finds a row whose parent has none. */
+  /** Reports whether any row is below the path. Unlike `hasChildren`, it also finds a row whose parent has none. */
   hasBelow(path: string): boolean {
     this.expand(path);
     return this.#prepare(`SELECT 1 FROM entries WHERE ${IS_BELOW} LIMIT 1`).get({ path }) !== undefined;
   }
 
-  /** The descendants of a path, without those that are plain or that a plain row stands for. Parents come first. */
+  /**
+   * Returns the descendants of a path, without those that are plain or that a plain row stands for. Parents come first.
+   */
   irregularBelow(path: string): Row[] {
     return this.#select(`${path === '' ? "@path = ''" : IS_BELOW} AND NOT ${IS_PLAIN} ORDER BY parent, name`, { path });
   }
 
-  /** The rows below a path whose local entry is a problem. */
+  /** Returns the rows below a path whose local entry is a problem. */
   unscannedBelow(path: string): Row[] {
     return this.#select(`${IS_BELOW} AND nullif(local, '=') ->> 0 = 'problem'`, { path });
   }
 
-  /** The local files below a directory whose size is a multiple of `bytes`, and the ignored entries, whose size is not known. */
+  /**
+   * Returns the local files below a directory whose size is a multiple of `bytes`, and the ignored entries, whose size
+   * is not known.
+   */
   pathsOfSizeMultiple(directory: string, bytes: number): string[] {
     this.expand(directory, ({ side }) => side === 'remote');
     const field = (index: number): string => `iif(local = '=', base ->> '$[0][${index}]', local ->> ${index})`;
@@ -208,12 +221,15 @@ export class Trees implements TreeView {
     return this.#byBaseId.find(id);
   }
 
-  /** Rows for which the trackers count this content. */
+  /** Returns the rows for which the trackers count this content. */
   holding(hash: string): Row[] {
     return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
   }
 
-  /** Contents for which `holding` has a row, with one statement. It tries one row for each, so the others may have one too. */
+  /**
+   * Returns the contents for which `holding` has a row, with one statement. It tries one row for each, so the others
+   * may have one too.
+   */
   surelyHeld(hashes: readonly string[]): Set<string> {
     if (hashes.length === 0) return new Set();
     const where = 'rowid IN (SELECT (SELECT rowid FROM entries WHERE held = value LIMIT 1) FROM json_each(?))';
@@ -221,12 +237,12 @@ export class Trees implements TreeView {
     return new Set(hashes.filter((hash) => held.has(hash)));
   }
 
-  /** Rows that have this content as a change which is not published for now. */
+  /** Returns the rows that have this content as a change which is not published for now. */
   stalledWith(hash: string): Row[] {
     return this.#select(`${STALLED} AND local ->> 1 = ? LIMIT ${MATCHES_MAX}`, hash);
   }
 
-  /** Contents that neither `holding`, `stalledWith` nor the archive can find, with one statement. */
+  /** Returns the contents that neither `holding`, `stalledWith` nor the archive can find, with one statement. */
   surelyAbsent(hashes: readonly string[]): Set<string> {
     const query = `SELECT key FROM json_each(?) WHERE EXISTS (SELECT 1 FROM entries WHERE held = value ->> 1)
       OR EXISTS (SELECT 1 FROM entries WHERE ${STALLED} AND local ->> 1 = value ->> 0)
@@ -236,12 +252,15 @@ export class Trees implements TreeView {
     return new Set(hashes.filter((_, index) => !found.has(index)));
   }
 
-  /** Whether a change that may still be published has replaced this content. */
+  /** Reports whether a change that may still be published has replaced this content. */
   withholds(hash: string): boolean {
     return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldBy(row) === hash);
   }
 
-  /** Whether a row has this bundle as its base, or as the entry that the group may have lost. Reads every row that is not synced. */
+  /**
+   * Reports whether a row has this bundle as its base, or as the entry that the group may have lost. Reads every row
+   * that is not synced.
+   */
   needsBundle(hash: string): boolean {
     return (
       this.#select(`state <> 'synced' AND ? IN (base ->> '$[0][1]', marks ->> '$.lost.content') LIMIT 1`, hash).length >
@@ -249,24 +268,24 @@ export class Trees implements TreeView {
     );
   }
 
-  /** The paths at which the group has this content and this folder has not. */
+  /** Returns the paths at which the group has this content and this folder has not. */
   pathsWanting(hash: string): string[] {
     const rows = this.#select('wanted = ?', contentKey(hash));
     return rows.flatMap(({ path, remote }) => (remote?.content === hash ? path : []));
   }
 
-  /** The parts of unpacked bundles that the group still lacks. Reads every row that is not synced. */
+  /** Returns the parts of unpacked bundles that the group still lacks. Reads every row that is not synced. */
   pendingParts(): Row[] {
     return this.#select(`state <> 'synced' AND base IS NULL AND remote IS NULL AND marks ->> 'owed' IS NOT NULL`);
   }
 
-  /** Whether a problem needs a person. */
+  /** Reports whether a problem needs a person. */
   isBlocked(): boolean {
     if (this.#hasNoProblem) return false;
     return this.#prepare('SELECT 1 FROM entries WHERE blocked IS NOT NULL LIMIT 1').get() !== undefined;
   }
 
-  /** Whether one of the group's entries was changed here, and a problem keeps that from being published. */
+  /** Reports whether one of the group's entries was changed here, and a problem keeps that from being published. */
   hasBlockedChange(): boolean {
     const has = (where: string): boolean =>
       this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
@@ -279,7 +298,7 @@ export class Trees implements TreeView {
     );
   }
 
-  /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
+  /** Returns the first rows in a state other than `synced`; with `DESC`, children come before their parents. */
   inState(state: RowState, limit: number, order: 'ASC' | 'DESC' = 'ASC'): Row[] {
     // Without the two `+`, SQLite prepares the statement again at every call.
     const where = `state = +? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ? + 0`;
@@ -313,7 +332,10 @@ export class Trees implements TreeView {
     return this.#select('conflict IS NOT NULL ORDER BY parent, name');
   }
 
-  /** The descendants of a path ('' for all rows), read page by page, so that the caller may change them meanwhile. */
+  /**
+   * Yields the descendants of a path ('' for all rows), read page by page, so that the caller may change them
+   * meanwhile.
+   */
   *below(path: string): Generator<Row> {
     this.expand(path);
     const page = `ORDER BY parent, name LIMIT ${PAGE_ROWS}`;
@@ -340,7 +362,10 @@ export class Trees implements TreeView {
     }
   }
 
-  /** The rows that follow a path ('' for the first ones). They are not cached, so the engine may run while the caller uses them. */
+  /**
+   * Returns the rows that follow a path ('' for the first ones). They are not cached, so the engine may run while the
+   * caller uses them.
+   */
   after(path: string, limit: number): Row[] {
     return this.#select('(parent, name) > (?, ?) ORDER BY parent, name LIMIT ? + 0', ...keyOf(path), limit);
   }
@@ -353,7 +378,7 @@ export class Trees implements TreeView {
     return this.get(path);
   }
 
-  /** As `update`, for a row whose content stays in the archive. If the trackers count that copy already, they are told nothing. */
+  /** Updates a row whose content stays in the archive. If the trackers count that copy already, no claim is sent. */
   updateKeeping(path: string, change: RowChange, hash: string): void {
     const before = this.get(path);
     const row = this.#change(before, change);
@@ -372,7 +397,10 @@ export class Trees implements TreeView {
     this.#claim(source, left);
   }
 
-  /** One side has moved a directory. Its plain rows show that from now on, and the caller changes the others. `to` has no rows below it. */
+  /**
+   * Records that one side has moved a directory. Its plain rows show that from now on, and the caller changes the
+   * others. `to` has no rows below it.
+   */
   split(split: Split): void {
     for (const path of [split.from, split.to]) this.expand(path);
     for (const path of [split.from, split.to]) this.#splits.set(path, split);
@@ -381,15 +409,17 @@ export class Trees implements TreeView {
     this.changeCount++;
   }
 
-  /** The split move by which this side has left a path. */
+  /** Returns the split move by which this side has left a path. */
   splitOf(from: string, side: Side): Split | undefined {
     const split = this.#splits.all.get(from);
     return split?.from === from && split.side === side ? split : undefined;
   }
 
   /**
-   * The other side has followed. The plain rows stay synced at their new paths, and their contents claimed.
-   * @returns false if that side has no such split move. @param revision of the group's move, if that has followed.
+   * Completes a split move once the other side has followed. The plain rows stay synced at their new paths, and their
+   * contents stay claimed.
+   * @param revision of the group's move, if the group has followed.
+   * @returns false if `side` has no such split move.
    */
   join(from: string, to: string, side: Side, revision = 0): boolean {
     const split = this.splitOf(from, side);
@@ -417,7 +447,7 @@ export class Trees implements TreeView {
     return splits.length > 0;
   }
 
-  /** For a row that exists and stays in progress. */
+  /** Sets the state of a row that exists and stays in progress. */
   setState(path: string, state: 'dirty' | 'removing' | 'publishing' | 'queued' | 'queued-large' | 'fetching'): void {
     if (this.get(path).state !== state) this.update(path, { state });
   }
@@ -436,7 +466,8 @@ export class Trees implements TreeView {
   }
 
   /**
-   * Marks the rows dirty that are `synced` although they are unverified or their trees differ, as a watch and an ended folder leave them. Reads the whole table.
+   * Marks the rows dirty that are `synced` although they are unverified or their trees differ, as a watch and an
+   * inactive folder leave them. Reads the whole table.
    * @param withMissing also those without a local entry.
    */
   wakeDiffering(withMissing: boolean): void {
@@ -453,61 +484,64 @@ export class Trees implements TreeView {
     return !this.#emptyStates.has(state);
   }
 
-  /** Whether the disk lacks a change of the group that this folder wants. */
+  /** Reports whether the disk lacks a change of the group that this folder wants. */
   isBehind(): boolean {
     if (MAY_BE_BEHIND.every((state) => this.#emptyStates.has(state))) return false;
     return this.#prepare(`SELECT 1 FROM entries WHERE ${IS_BEHIND} LIMIT 1`).get() !== undefined;
   }
 
-  /** As `isBehind`, without the rows that may be the user's own changes. */
+  /** Reports whether a fetch is pending. Unlike `isBehind`, it excludes the rows that may be the user's own changes. */
   isFetchPending(): boolean {
     const where = `state <> 'synced' AND state IN ('problem', 'queued', 'queued-large', 'fetching') AND behind = 1`;
     return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
   }
 
-  /** How many rows are in a state other than `synced`, and how many of them are files that the disk lacks. */
+  /** Returns how many rows are in a state other than `synced`, and how many of them are files that the disk lacks. */
   count(state: RowState): { rows: number; missing: number } {
     const columns = 'count(*) AS rows, coalesce(sum(behind AND size IS NOT NULL), 0) AS missing';
     const query = `SELECT ${columns} FROM entries WHERE state = ? AND state <> 'synced'`;
     return this.#prepare(query).get(state) as { rows: number; missing: number };
   }
 
-  /** The files whose current version is on the disk. Reads the whole table. */
+  /** Returns the number and size of the files whose current version is on the disk. Reads the whole table. */
   totals(): { files: number; bytes: number } {
     const query = `SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM entries
       WHERE size IS NOT NULL AND held IS NOT NULL AND behind = 0 AND local = '=' AND problem IS NULL`;
     return this.#prepare(query).get() as { files: number; bytes: number };
   }
 
-  /** How many of the group's files have a base here. */
+  /** Returns how many of the group's files have a base here. */
   sharedCount(): number {
     return this.#tallies.shared.count + (this.has('dirty') ? this.#countOf(IS_STILL_HELD) : 0);
   }
 
-  /** The ignored entries, without those in an ignored directory. */
+  /** Counts the ignored entries, without those in an ignored directory. */
   ignoredCount(): number {
     return this.#tallies.ignoredCount;
   }
 
-  /** The directories that have rows. */
+  /** Returns the directories that have rows. */
   directories(): string[] {
     return this.#prepare('SELECT DISTINCT parent FROM entries').pluck().all() as string[];
   }
 
-  /** @param which `outdated`: at least those of which the group has a newer version. `all` reads the whole table. */
+  /**
+   * Returns the paths of the shared files.
+   * @param which `outdated`: at least those of which the group has a newer version. `all` reads the whole table.
+   */
   sharedPaths(which: 'all' | 'outdated'): string[] {
     if (which === 'outdated') return [...this.#tallies.shared.outdated];
     return this.#pathsOf(`(${IS_SHARED}) OR (${IS_STILL_HELD})`);
   }
 
-  /** The paths of the group's files whose local entry differs from its base. */
+  /** Returns the paths of the group's files whose local entry differs from its base. */
   changedHere(): string[] {
     return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${CHANGED_HERE} AND state <> 'ignored'`)
       .pluck()
       .all() as string[];
   }
 
-  /** The group's bundles that were changed or deleted here. */
+  /** Returns the group's bundles that were changed or deleted here. */
   changedBundles(): Row[] {
     return this.#select(`${CHANGED_HERE} AND base ->> '$[0][0]' = 'bundle'`).filter(
       ({ remote }) => remote?.kind === 'bundle',
@@ -520,19 +554,22 @@ export class Trees implements TreeView {
       .get() as number;
   }
 
-  /** How many of the group's files have a base here, up to `limit`. */
+  /** Returns how many of the group's files have a base here, up to `limit`. */
   fileCount(limit: number): number {
     const files = 'SELECT 1 FROM entries WHERE size IS NOT NULL AND base IS NOT NULL LIMIT ? + 0';
     return this.#prepare(`SELECT count(*) FROM (${files})`).pluck().get(limit) as number;
   }
 
-  /** The paths that may have a change to publish, parents first. */
+  /** Returns the paths that may have a change to publish, parents first. */
   unpublished(): string[] {
     const query = `SELECT ${PATH} FROM entries WHERE ${IS_UNPUBLISHED} ORDER BY parent, name`;
     return this.#prepare(query).pluck().all() as string[];
   }
 
-  /** Files that are missing or changed here, and entries that the group lacks. The source of a rename is `waiting`, and does not count. */
+  /**
+   * Counts the files that are missing or changed here, and entries that the group lacks. The source of a rename is
+   * `waiting`, and does not count.
+   */
   countUnpublished(): { deleted: number; overwritten: number; added: number } {
     const changed = `${CHANGED_HERE} AND state <> 'waiting'`;
     const query = `SELECT count(*) FILTER (WHERE ${changed} AND local IS NULL) AS deleted,
@@ -541,13 +578,13 @@ export class Trees implements TreeView {
     return this.#prepare(query).get() as { deleted: number; overwritten: number; added: number };
   }
 
-  /** The size of the group's files that the disk lacks. */
+  /** Returns the size of the group's files that the disk lacks. */
   missingBytes(): number {
     const query = `SELECT coalesce(sum(size), 0) FROM entries WHERE state <> 'synced' AND behind = 1`;
     return this.#prepare(query).pluck().get() as number;
   }
 
-  /** The file or bundle of every row that counts as a copy. Reads the whole table. */
+  /** Returns the file or bundle of every row that counts as a copy. Reads the whole table. */
   heldContents(): Pick<Local, 'kind' | 'content' | 'size'>[] {
     const columns = `base ->> '$[0][0]' AS kind, base ->> '$[0][1]' AS content, base ->> '$[0][3]' AS size`;
     return this.#prepare(`SELECT ${columns} FROM entries WHERE held IS NOT NULL`).all() as Local[];
@@ -569,7 +606,7 @@ export class Trees implements TreeView {
     this.isBaseChanged = false;
   }
 
-  /** Every change of the table goes through here, or else calls `#forgetCache`. */
+  /** Writes a row and updates the caches. Every change of the table goes through here, or else calls `#forgetCache`. */
   #put(stored: Row | null, row: Row): void {
     this.#emptyStates.delete(row.state);
     if (row.problem) this.#hasNoProblem = false;
@@ -592,7 +629,7 @@ export class Trees implements TreeView {
     this.#forgetCache();
   }
 
-  /** The plain row that stands for the row at this path, and that `half` of it. */
+  /** Returns the plain row that stands for the row at this path, and that `half` of it. */
   #splitAt(path: string): { plain: Row; split: Split; half: Row; arrived: Row } | undefined {
     const split = this.#splits.around(parentOf(path));
     if (!split) return undefined;
@@ -617,7 +654,7 @@ export class Trees implements TreeView {
     const row = { ...before, ...change };
     const found = this.#splitAt(row.path);
     if (found) this.#writeOut(found.plain, found.split);
-    // It would pass for a row that has moved.
+    // A new plain row would be mistaken for one that has moved.
     if (this.#splits.all.size > 0 && isPlain(row))
       this.expand(parentOf(row.path), ({ from }) => !isBelow(row.path, from));
     if (isStored(before) && !isLegalChange(before.state, row.state))
@@ -642,7 +679,10 @@ export class Trees implements TreeView {
     return row;
   }
 
-  /** A directory's clash with the group's file depends on the entries below it, and their problems may depend on that file. */
+  /**
+   * Marks the rows dirty whose name clash this change may resolve. A directory's clash with the group's file depends on
+   * the entries below it, and their problems may depend on that file.
+   */
   #wakeDependents(before: Row, { path, local, remote }: Row): void {
     const wake = (other: Row): void => {
       const isClash = other.state === 'problem' && other.problem?.code === 'FILE_EXISTS' && !other.problem.retry;

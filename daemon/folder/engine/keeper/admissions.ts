@@ -1,4 +1,4 @@
-// A keeper's `Quota`: tells the reconciler which paths the latest plan lets it fetch, and which it evicts.
+// A keeper's `Quota`: the paths that the latest plan lets the reconciler fetch, and those that it evicts.
 
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Quota } from '../../rules/policy.ts';
@@ -7,7 +7,7 @@ import { isOutdated } from './inventory.ts';
 
 export interface Eviction {
   readonly hash: string;
-  /** How many other daemons must have it. */
+  /** How many other daemons must have the content. */
   readonly others: number;
 }
 
@@ -24,7 +24,7 @@ export class Admissions implements Quota {
   readonly #ports: AdmissionPorts;
   /** The hash of the admitted version, by path. */
   #admitted: ReadonlyMap<string, string> = new Map();
-  /** By path; the hash is that of the local file. */
+  /** The planned evictions, by path; the hash is that of the local file. */
   #evicted: ReadonlyMap<string, Eviction> = new Map();
   #others = new Map<string, number>();
 
@@ -67,7 +67,7 @@ export class Admissions implements Quota {
     this.#evicted = new Map();
   }
 
-  /** Adopts a plan, and has the rows reconciled whose verdict it changes. */
+  /** Adopts a plan, and marks the rows dirty whose verdict it changes. */
   set(trees: Trees, admitted: ReadonlyMap<string, string>, evicted: ReadonlyMap<string, Eviction>): void {
     const cancelled = [...this.#admitted.keys()].filter((path) => !admitted.has(path));
     const spared = [...this.#evicted.keys()].filter((path) => !evicted.has(path));

@@ -17,7 +17,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import type { Item } from './inventory.ts';
 
 const BATCH_FILES_MAX = 200;
-/** Batches and large files. One that waits for a slow source does not stop the others. */
+/** Concurrent batches and large files. One that waits for a slow source does not stop the others. */
 const JOBS_MAX = 3;
 
 interface Job {
@@ -30,7 +30,7 @@ export class ArchiveFetcher {
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
   readonly #onEnd: (item: Item, error: MtError | null) => void;
-  /** By hash, in the order of priority. */
+  /** The queued downloads by hash, in the order of priority. */
   #queue = new Map<string, Item>();
   readonly #jobs = new Set<Job>();
 
@@ -45,7 +45,7 @@ export class ArchiveFetcher {
     return this.#jobs.size > 0;
   }
 
-  /** Apart from the engine's downloads, which it tidies by itself. */
+  /** The staging directory. It is separate from the engine's, which the engine cleans up itself. */
   get #directory(): string {
     return join(this.#space.stagingDirectory, 'archive');
   }
@@ -54,7 +54,10 @@ export class ArchiveFetcher {
     return this.#queue.has(hash) || [...this.#jobs].some(({ items }) => items.some((item) => item.hash === hash));
   }
 
-  /** Makes these the only downloads, and deletes the partial files of all others. Call it within a turn. */
+  /**
+   * Makes these the only downloads, and deletes the partial files of all others. Call it from a task of the engine's
+   * queue.
+   */
   async set(items: readonly Item[]): Promise<void> {
     const { disk } = this.#space;
     this.#queue = new Map(items.map((item) => [item.hash, item]));
@@ -72,7 +75,7 @@ export class ArchiveFetcher {
     this.#start();
   }
 
-  /** Partial files stay. */
+  /** Cancels all downloads, and keeps their partial files. */
   stop(): void {
     this.#queue.clear();
     for (const { abort } of this.#jobs) abort.abort();

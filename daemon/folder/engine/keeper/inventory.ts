@@ -10,7 +10,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 export interface Item extends Content {
   readonly hash: string;
   readonly path: string;
-  /** Where it is, or where it would be stored. */
+  /** Where the version is stored, or would be. */
   readonly place: 'folder' | 'archive';
 }
 
@@ -23,7 +23,7 @@ export interface InventoryParts {
   /** The user put this file here, so a keeper does not evict it. */
   readonly isUsers: (row: Row) => boolean;
   readonly isHeldElsewhere: (hash: string) => boolean;
-  /** Its download into the archive or its eviction has failed lately. */
+  /** Whether the content's download into the archive or its eviction has failed recently. */
   readonly hasFailed: (hash: string) => boolean;
 }
 
@@ -37,12 +37,12 @@ export interface Inventory {
   unlisted: number;
 }
 
-/** Whether the group's version cannot take its name: a local edit has it, or the disk refuses it. */
+/** Reports whether the group's version cannot take its name: a local edit has it, or the disk refuses it. */
 export function isBlocked({ remote, problem }: Row): boolean {
   return hasContent(remote) && (problem?.code === 'FILE_EXISTS' || problem?.code === 'INVALID_NAME');
 }
 
-/** Whether the folder has a version under this name that the group has replaced. */
+/** Reports whether the folder has a version under this name that the group has replaced. */
 export function isOutdated({ base, local, remote }: Row): boolean {
   return hasContent(local) && isSame(local, base?.local) && !isSame(local, remote);
 }
@@ -74,7 +74,10 @@ export async function takeInventory(listing: readonly Listed[], parts: Inventory
   return inventory;
 }
 
-/** The archived contents that no item stands for: the trackers have forgotten them, or they are current and in the folder too. */
+/**
+ * Yields the archived contents that no item stands for: the trackers have forgotten them, or they are current and in
+ * the folder too.
+ */
 function* leftoversOf(listing: readonly Listed[], items: readonly Item[], parts: InventoryParts): Generator<Item> {
   const known = new Map(
     listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),

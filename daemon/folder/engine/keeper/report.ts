@@ -17,7 +17,7 @@ export interface Shortfall {
   readonly isDiskFull: boolean;
   /** Files that no online daemon has. */
   readonly sourceless: number;
-  /** Those of them that no daemon has at all. */
+  /** The files without a source that no daemon has at all. */
   readonly losses: readonly Loss[];
 }
 
@@ -25,9 +25,9 @@ export interface KeptTotals {
   /** Files whose current version is here, and their size. */
   readonly files: number;
   readonly bytes: number;
-  /** Files whose current version is not. */
+  /** Files whose current version is not here. */
   readonly missing: number;
-  /** Of the quota, the archive included. */
+  /** Bytes of the quota in use, including the archive. */
   readonly used: number;
 }
 
@@ -47,7 +47,7 @@ export function keptTotals(
   return totals;
 }
 
-/** @returns null if nothing is left out. */
+/** Explains which files a keeper has left out. @returns null if nothing is left out. */
 export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall): Reason | null {
   const files = (count: number): string => (count === 1 ? '1 file' : `${count} files`);
   const reasons = [

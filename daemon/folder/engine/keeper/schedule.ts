@@ -11,7 +11,7 @@ export class Schedule {
   readonly #clock: Clock;
   #timer: Timer | null = null;
   #dueAtMs = Number.POSITIVE_INFINITY;
-  /** Infinite while a plan runs. */
+  /** The earliest start of the next plan; infinite while a plan runs. */
   #earliestMs = 0;
   /** Since when another keeper has been offline. */
   #offlineSinceMs: number | null = null;
@@ -22,7 +22,7 @@ export class Schedule {
     this.#run = run;
   }
 
-  /** Asks for a plan within this time, or as soon after it as the pause allows. */
+  /** Requests a plan within this time, or as soon after it as the pause allows. */
   within(delayMs: number): void {
     const atMs = this.#clock.monotonicMs() + Math.max(COALESCE_MS, delayMs);
     if (atMs >= this.#dueAtMs) return;
@@ -35,7 +35,7 @@ export class Schedule {
     this.#arm();
   }
 
-  /** Notes what a listing found. @returns whether offline keepers still count. */
+  /** Records whether a listing found an offline keeper. @returns whether offline keepers still count. */
   countsOffline(isOneOffline: boolean): boolean {
     const nowMs = this.#clock.monotonicMs();
     this.#offlineSinceMs = isOneOffline ? (this.#offlineSinceMs ?? nowMs) : null;

@@ -6,11 +6,11 @@ import { costOf } from '../../core/room.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Left to other programs. */
+/** Disk space left to other programs. */
 const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
 
 export interface Usage {
-  /** Synced and archived files. Files that the group does not have are the user's, and do not count. */
+  /** The size of the synced and archived files. Files that the group does not have are the user's, and do not count. */
   readonly usedBytes: number;
   /** Evicted files that are deleted once they are verified. They are not part of `usedBytes`. */
   readonly releasedBytes: number;
@@ -30,21 +30,22 @@ export function usageOf({ trees, archived, contents }: Workspace): Usage {
 }
 
 /**
- * What a keeper may still write to its disk.
- * @param evictedBytes what it has freed for a download. That much may come out of the reserve, or each plan would evict more for that download.
+ * Returns the bytes that a keeper may still write to its disk.
+ * @param evictedBytes what it has freed for a download. That much may come out of the reserve, or each plan would evict
+ * more for that download.
  */
 export function freeBytesOf(disk: Disk, evictedBytes = 0): number {
   const { freeBytes, serverBytes = 0 } = disk.space();
   return Math.max(0, freeBytes - DISK_RESERVE_BYTES - serverBytes, Math.min(evictedBytes, freeBytes));
 }
 
-/** How far the disk's free space is below what a keeper leaves free. */
+/** Returns how far the disk's free space is below what a keeper leaves free. */
 export function deficitOf(disk: Disk): number {
   const { freeBytes, serverBytes = 0 } = disk.space();
   return Math.max(0, DISK_RESERVE_BYTES + serverBytes - freeBytes);
 }
 
-/** The disk space of the files in the staging area, and the hashes of the downloads that can resume. */
+/** Returns the disk space of the files in the staging area, and the hashes of the downloads that can resume. */
 export function readStaging({ disk, stagingDirectory }: Workspace): { bytes: number; resumable: Set<string> } {
   const files = disk.filesBelow(stagingDirectory);
   return {

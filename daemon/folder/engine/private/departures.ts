@@ -1,5 +1,6 @@
-// Entries that have left their paths while no base remembers them. The scanner may see the old name of a renamed entry gone before it finds
-// the new one, and what kept a file private, or has a keeper give it back, must still follow the rename.
+// Entries that have left their paths while no base remembers them. The scanner may see the old name of a renamed entry
+// gone before it finds the new one, and what kept a file private, or makes a keeper republish it, must still follow the
+// rename.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Marks, type Row, type Unapplied, withheldStamp } from '../../core/entries.ts';
@@ -15,7 +16,7 @@ interface Departure {
 }
 
 export class Departures {
-  /** By inode. */
+  /** The departures, by inode. */
   readonly records: PathRecords<Departure>;
   readonly #space: FolderContext;
 
@@ -24,7 +25,7 @@ export class Departures {
     this.records = new PathRecords(space.db, 'departure');
   }
 
-  /** Call it before the row's local entry is replaced by `next`. */
+  /** Records an entry that is leaving its path. Call it before the row's local entry is replaced by `next`. */
   note(row: Row, next: Local | null): void {
     const { path, base, local } = row;
     if (!local?.inode || local.inode === next?.inode) return;
@@ -38,7 +39,7 @@ export class Departures {
     else if (local.kind === 'file' && this.of(local)?.stopped) this.records.delete(local.inode);
   }
 
-  /** A directory inside a bundle has no row, so only this record shows its rename. */
+  /** Records a directory inside a bundle. It has no row, so only this record reveals its rename. */
   noteInBundle(path: string, local: Local): void {
     if (this.of(local)?.path !== path) this.records.set(local.inode, { path, local });
   }
@@ -48,7 +49,10 @@ export class Departures {
     return departure && isSameFile(departure.local, found) ? departure : undefined;
   }
 
-  /** The mark `withheld` for what the scanner has found at a row's path. Its move may never be recognised, as after a crash or a restore. */
+  /**
+   * Returns the mark `withheld` for what the scanner has found at a row's path. Its move may never be recognised, as
+   * after a crash or a restore.
+   */
   withheldOf({ path, base, local, marks }: Row, found: Local): string | undefined {
     const isFile = found.kind === 'file' || (found.kind === 'unsettled' && found.inode !== '');
     if (!isFile || (base && isSameFile(base.local, found))) return undefined;
@@ -64,12 +68,18 @@ export class Departures {
     return this.#space.trees.withInode(found.inode).some(isShared) ? undefined : this.of(found)?.stopped;
   }
 
-  /** Also for an entry that is still unsettled. The mark names its content, so it is void on a reused inode. */
+  /**
+   * Returns the `lost` mark of a departed entry, even one that is still unsettled. The mark names its content, so it is
+   * void on a reused inode.
+   */
   lostOf({ inode }: Local): Marks['lost'] {
     return this.records.all.get(inode)?.lost;
   }
 
-  /** A full scan has found every entry, unless one may be below a name that it could not read. */
+  /**
+   * Drops the departures after a full scan. A full scan has found every entry, unless one may be below a name that it
+   * could not read.
+   */
   onFullScan(): void {
     if (this.records.all.size === 0) return;
     if (!this.#space.trees.withProblem().some(({ local }) => local?.kind === 'problem'))

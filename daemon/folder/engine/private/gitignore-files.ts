@@ -19,22 +19,22 @@ import type { FolderContext } from '../base/folder-context.ts';
 import { PathRecords } from '../database/path-records.ts';
 
 interface GitignoreFile {
-  /** null: it is gone. */
+  /** null: the file is gone. */
   readonly stat: Stat | null;
   readonly patterns: readonly string[];
   readonly former?: { readonly patterns: readonly string[]; readonly isOwnChange: boolean };
 }
 
 const NO_FILE: GitignoreFile = { stat: null, patterns: [] };
-/** Of a file that may exist. No file has this stamp. */
+/** The stat of a file that may exist. No file has this stamp. */
 const UNKNOWN_STAT: Stat = { ...NO_LOCAL, kind: 'file', mtime: '0', ctime: '0', mode: 0, linkCount: 1 };
 
 export class GitignoreFiles {
   readonly debounce: Debounce;
-  /** By directory. */
+  /** The files, by directory. */
   readonly records: PathRecords<GitignoreFile>;
   readonly current: GitignoreLookup = (directory) => this.records.all.get(directory)?.patterns;
-  /** As they were before the changes that other members have made. */
+  /** Looks up the patterns as they were before the changes that other members have made. */
   readonly beforeOthers: GitignoreLookup = (directory) => {
     const file = this.records.all.get(directory);
     return file?.former?.isOwnChange === false ? file.former.patterns : file?.patterns;
@@ -63,7 +63,10 @@ export class GitignoreFiles {
     return this.#changed.size > 0;
   }
 
-  /** The files to read now: those whose debounce has ended, and the user's changes whose debounce was lost in a restart. */
+  /**
+   * Returns the files to read now: those whose debounce has ended, and the user's changes whose debounce was lost in a
+   * restart.
+   */
   due(): string[] {
     const pending = new Set(this.debounce.paths);
     const own = [...this.#changed].filter((directory) => this.records.all.get(directory)!.former!.isOwnChange);
@@ -109,14 +112,18 @@ export class GitignoreFiles {
     return true;
   }
 
-  /** The files at and below a directory are about to change, and that is not to release what they cover. @returns whether there are any. */
+  /**
+   * Treats the coming changes of the .gitignore files at and below a directory as another member's, so that they
+   * release no private file.
+   * @returns whether there are such files.
+   */
   disownChangesBelow(root: string): boolean {
     const files = [...this.records.all].filter(([directory]) => directory === root || isBelow(directory, root));
     for (const [directory] of files) this.#disown(directory);
     return files.length > 0;
   }
 
-  /** The directories whose former patterns count only until a scan has finished. */
+  /** Returns the directories whose former patterns count only until a scan has finished. */
   changedByOthers(): string[] {
     const { all } = this.records;
     const formerOf = (directory: string) => all.get(directory)!.former!;
@@ -156,7 +163,7 @@ export class GitignoreFiles {
     for (const directory of this.records.all.keys()) this.#store(directory, NO_FILE);
   }
 
-  /** As in git, a symlink has no patterns. */
+  /** Reads a .gitignore unless its stamp is unchanged. As in git, a symlink has no patterns. */
   #read(path: string, known: GitignoreFile): GitignoreFile {
     const diskPath = this.#space.diskPath(path);
     try {
@@ -176,7 +183,7 @@ export class GitignoreFiles {
     }
   }
 
-  /** A file that cannot be read keeps its patterns. */
+  /** Parses a .gitignore. A file that cannot be read keeps its patterns. */
   #parse(diskPath: string, stat: Stat, known: GitignoreFile): string[] {
     const { disk } = this.#space;
     try {
@@ -189,7 +196,10 @@ export class GitignoreFiles {
     }
   }
 
-  /** The daemon records its own steps in the row, and takes one only while the group's entry differs from the base. */
+  /**
+   * Reports whether this computer's user changed the file. The daemon records its own steps in the row, and takes one
+   * only while the group's entry differs from the base.
+   */
   #isOwnChange(path: string, { stat }: GitignoreFile): boolean {
     const { trees, hasMarker } = this.#space;
     const { base, local, remote, state, marks } = trees.get(path);
@@ -201,7 +211,7 @@ export class GitignoreFiles {
     return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began;
   }
 
-  /** Whether the file may have changed without an edit: with its directory, or by `git checkout`. */
+  /** Reports whether the file may have changed without an edit: with its directory, or by `git checkout`. */
   #mayBeAccident(path: string): boolean {
     if (directoriesAbove(path).some((directory) => this.#gitRoots.all.has(directory))) return true;
     const { disk } = this.#space;

@@ -10,7 +10,10 @@ import { coversOfLines } from './look-back.ts';
 import { type Cover, coverAt, type Mark, merged, transferred, UNREAD } from './mark.ts';
 import type { Identity, MarkTable } from './mark-table.ts';
 
-/** A record did not say whose rule it had. `liftedBy` finds that out from the origin. */
+/**
+ * Maps an old record's cause to a rule source. The record did not name whose rule it had; `liftedBy` derives that from
+ * the origin.
+ */
 const SOURCES = { rules: 'local', gitignore: 'gitignore', uncovered: 'gitignore', link: 'symlink' } as const;
 
 interface Retained {

@@ -16,7 +16,7 @@ export function createDatabase(path: string, inheritance: Inheritance): void {
   }
 }
 
-/** The folder's own record of a path stays. */
+/** Adds inherited rules and records to a database. The folder's own record of a path stays. */
 export function inherit(db: FolderDb, { keptRules, records, negations, localNegations }: Inheritance): void {
   db.updateProgress({ negations, localNegations });
   db.progress.keptRules = mergeKeptRules([db.progress.keptRules ?? [], keptRules]);

@@ -1,5 +1,6 @@
-// Judges a path as the previous scan would have: by its former path, the former .gitignore patterns and the group's former rules. That covers
-// the files that have no mark yet, such as those written while the daemon was off. It ends when a scan has marked them.
+// Matches a path as the previous scan would have: by its former path, the former .gitignore patterns and the group's
+// former rules. That covers the files that have no mark yet, such as those written while the daemon was off. It ends
+// when a scan has marked them.
 
 import { join } from '../../../../codec/group-path.ts';
 import { directoriesAbove } from '../../core/ancestors.ts';
@@ -15,7 +16,7 @@ import type { MarkTable } from './mark-table.ts';
 
 interface Move {
   readonly from: string;
-  /** A later move may start below the destination of an earlier one. */
+  /** The move's sequence number. A later move may start below the destination of an earlier one. */
   readonly order: number;
   /** The user has renamed an ignored directory, and so means to sync it. Only the rules that match below it count. */
   readonly wasIgnored?: boolean;
@@ -30,7 +31,7 @@ export class LookBack {
   readonly #gitignores: GitignoreFiles;
   readonly #table: MarkTable;
   #lastOrder = 0;
-  /** The directories of the base, until the end of a full scan. */
+  /** The directories of the base by birth time, until the end of a full scan. */
   #byBirth: Map<string, Row[]> | null = null;
 
   constructor(space: FolderContext, gitignores: GitignoreFiles, table: MarkTable) {
@@ -59,7 +60,10 @@ export class LookBack {
     delete this.#space.db.progress.formerRules;
   }
 
-  /** Where the path was before each move of it or of an ancestor. @param before only moves of a lower order count. */
+  /**
+   * Returns where the path was before each move of it or of an ancestor.
+   * @param before only moves of a lower order count.
+   */
   formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
     const { all } = this.moves;
     if (all.size === 0) return [];
@@ -70,7 +74,7 @@ export class LookBack {
     return former;
   }
 
-  /** What covered the path's last level before the changes. */
+  /** Returns the covers that the path's last name had before the changes. */
   covers(rules: IgnoreRules, path: string, isDirectory: boolean, before?: number): Cover[] {
     if (!this.isActive) return [];
     const { current, beforeOthers, beforeAll, hasChanges } = this.#gitignores;
@@ -99,7 +103,7 @@ export class LookBack {
     return covers;
   }
 
-  /** The rules that could match inside a directory before the changes, and may no longer. */
+  /** Returns the rules that could match inside a directory before the changes, and may no longer. */
   coversInside(rules: IgnoreRules, directory: string, countsGitignores: boolean): Cover[] {
     if (!this.isActive) return [];
     const chain = (path: string, before?: number): string[] =>
@@ -126,7 +130,7 @@ export class LookBack {
     return [...ofRules, ...ofLines];
   }
 
-  /** The paths from which a directory may have come to this row. */
+  /** Returns the paths from which a directory may have come to this row. */
   sourcesOf({ base, remote }: Row, found: Local): string[] {
     const { trees } = this.#space;
     // A bundle has no birth time.
@@ -139,7 +143,10 @@ export class LookBack {
     ].map(({ path }) => path);
   }
 
-  /** After the disk has renumbered its inodes, only a directory's birth time shows where it was. */
+  /**
+   * Returns the base directories with the same birth time. After the disk has renumbered its inodes, only a directory's
+   * birth time shows where it was.
+   */
   #bornWith({ ctime: birth }: Local): readonly Row[] {
     const { db, trees } = this.#space;
     if (db.progress.staleIdentities !== 'renumbered' || birth === NO_BIRTH) return [];
@@ -152,7 +159,7 @@ export class LookBack {
   }
 }
 
-/** For the mark of an unread directory, the lines of the .gitignore in `directory`. */
+/** Converts the lines of the .gitignore in `directory` to covers for the mark of an unread directory. */
 export function coversOfLines(directory: string, lines: readonly string[], unread: string): Cover[] {
   return lines
     .filter((line) => !/^[!#]/.test(line))

@@ -17,7 +17,7 @@ interface Candidate extends Lifetime, Standing {
   readonly sizeBytes: number;
 }
 
-/** @throws MtError */
+/** Deletes the archived files that are expired, thinned, duplicated or over the limit. @throws MtError */
 export async function collectArchive(parts: Parts): Promise<void> {
   const { space, evictor, destroyer, budget, hasher, archive } = parts;
   const { record, clock, quota } = space;
@@ -26,7 +26,7 @@ export async function collectArchive(parts: Parts): Promise<void> {
   const all = await withoutDuplicates(parts, await readCandidates(parts));
   archive.growth = { foundCount: all.length, count: 0, bytes: 0, hasOdd: false };
   claimRecovered(parts, all);
-  // Recovered files share one path, and are no versions of one file.
+  // Recovered files share one path, and are not versions of one file.
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);
   const kept = new Set<Candidate>();
   const thinned = new Set<Candidate>();
@@ -86,7 +86,10 @@ async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
   return candidates;
 }
 
-/** Of several files with one content, the one that stays inherits the longest protection. */
+/**
+ * Deletes duplicates from the archive. Of several files with one content, the one that stays inherits the longest
+ * protection.
+ */
 async function withoutDuplicates(
   { space, archive, destroyer }: Parts,
   all: readonly Candidate[],
@@ -120,7 +123,10 @@ async function withoutDuplicates(
   return left;
 }
 
-/** Current versions go first and cost no history, but only on proof, so earlier versions do not make up for them. */
+/**
+ * Chooses the files to delete for the archive's limit and the disk's reserve. Current versions go first and cost no
+ * history, but only on proof, so earlier versions do not make up for them.
+ */
 function chooseOverLimit<T extends Candidate>(
   { space: { disk, db }, budget }: Parts,
   files: readonly T[],
@@ -141,7 +147,7 @@ function chooseOverLimit<T extends Candidate>(
   const currentBytes = sum(onDisk(current));
   const stored = onDisk(earlier);
   const wantedBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored));
-  // Uploads that use the server's room are no reason to delete a version.
+  // Uploads that use the server's reserved space are no reason to delete a version.
   const lackingBytes = (wantedBytes > 0 ? wantedBytes : -serverBytes) - spareBytes;
   const excessBytes = sum(files) - limitBytes;
   if (excessBytes <= 0 && lackingBytes <= 0) return [];

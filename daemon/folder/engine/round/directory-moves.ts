@@ -15,7 +15,7 @@ export interface Stepper {
   /** Reconciles a dirty row, and applies its steps or queues them for the next commit. */
   reconcile(path: string): void;
   pause(): Promise<void>;
-  /** Whether no further step may be decided in this round. */
+  /** Reports whether no further step may be decided in this round. */
   needsCheckpoint(): boolean;
 }
 
@@ -53,7 +53,10 @@ export class DirectoryMoves {
     return false;
   }
 
-  /** The rows of a directory that the other side has not followed whole are reconciled one by one. @returns whether there was one. */
+  /**
+   * Expands the split moves that the other side has not followed whole, so that their rows are reconciled one by one.
+   * @returns whether there was one.
+   */
   expandStuck(): boolean {
     const { trees, fullScan } = this.#space;
     const isStuck = !fullScan.isRunning && trees.expand('', ({ from }) => isUnsettled(trees.get(from)));
@@ -61,7 +64,10 @@ export class DirectoryMoves {
     return isStuck;
   }
 
-  /** Parents first. @param later collects the paths with that outcome, and those below them. */
+  /**
+   * Tries `follow` on each newly arrived directory, parents first.
+   * @param later collects the paths with that outcome, and those below them.
+   */
   async #search(stepper: Stepper, later: Set<string>, follow: (row: Row) => Outcome): Promise<Outcome> {
     const { trees, clock } = this.#space;
     let hasMoved = false;

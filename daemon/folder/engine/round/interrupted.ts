@@ -6,7 +6,10 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { isSame } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Call it at a restart, before any row is woken. A checkpoint precedes each batch, so only the next batch's rows are in doubt. */
+/**
+ * Marks the rows whose entry a crashed run may have removed. Call it at a restart, before any row is woken. A
+ * checkpoint precedes each batch, so only the next batch's rows can be affected.
+ */
 export function markInterrupted(space: Workspace): void {
   const { trees } = space;
   for (const { path, base, local, marks } of trees.inState('removing', BATCH_ITEMS_MAX, 'DESC'))

@@ -1,4 +1,5 @@
-// Marks the local entries that the group may have lost, so that nothing replaces them before the trackers have been asked.
+// Marks the local entries that the group may have lost, so that nothing replaces them before the trackers have been
+// queried.
 
 import type { Change } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../base/system/hex.ts';
@@ -6,7 +7,10 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import { hasContent, isSame, type Marks, type Row } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** For a copy of which the trackers did not know when they gave its version up. The file may have been edited or moved since. */
+/**
+ * Marks the local copies of a version that the trackers declared lost without knowing of these copies. The file may
+ * have been edited or moved since.
+ */
 export function markLostCopies(space: Workspace, change: Change): void {
   const { trees, db } = space;
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
@@ -19,7 +23,10 @@ export function markLostCopies(space: Workspace, change: Change): void {
   }
 }
 
-/** A keeper's outdated copy counts too: the trackers may have lost what they knew of it, and it would then pass for an edit. */
+/**
+ * Returns the `lost` mark for a row's base. A keeper's outdated copy counts too: the trackers may have lost what they
+ * knew of it, and it would then look like an edit.
+ */
 export function lostOf({ trees, record: { mode } }: Workspace, { path, base, marks }: Row): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher, fallbackTo } = base.remote;

@@ -8,11 +8,14 @@ import type { Loop } from './loop.ts';
 /** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
 const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;
 const RETRY_MS_PER_ROW = 2;
-/** Rows may wait for another computer for days, and a notification usually ends that wait. */
+/**
+ * The pause for each row that lacks a source. Rows may wait for another computer for days, and a notification usually
+ * ends that wait.
+ */
 const SOURCE_POLL_MS_PER_ROW = 20;
-/** After a notification that sources have changed. */
+/** The retry delay after a notification that sources have changed. */
 const SOURCE_RETRY_MS = 200;
-/** The root is proven this often without any event: unmounting a disk may cause none. */
+/** The root is verified this often without any event: unmounting a disk may cause none. */
 const ROOT_CHECK_MS = 10 * SECOND_MS;
 /** Safety scans take at most this share of the time. */
 const SCAN_SHARE = 1 / 50;
@@ -76,7 +79,7 @@ export class Maintenance {
     if (this.#eventPaths.size < POLLED_MAX) this.#eventPaths.add(diskPath.normalize());
   }
 
-  /** @returns when failed fetches are to be tried again. */
+  /** Brings retries forward after sources have changed. @returns when failed fetches are to be tried again. */
   onSources(): number {
     if (this.#loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const atMs = this.#sourceRetriedAtMs + SOURCE_RETRY_MS + this.#problemCount * RETRY_MS_PER_ROW;
@@ -94,7 +97,10 @@ export class Maintenance {
     this.#scanAtMs = 0;
   }
 
-  /** A person waits for space. Evicted files that are still in the archive get a new proof, however long the last collection took. */
+  /**
+   * Brings the next collection forward while a person waits for space. Evicted files that are still in the archive get
+   * a new proof, however long the last collection took.
+   */
   hurryCollection(): void {
     this.#collectCostMs = 0;
     if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
@@ -104,7 +110,7 @@ export class Maintenance {
     this.#collectSoon(0);
   }
 
-  /** One round of the engine, with the work that is due. @returns whether more work is left. */
+  /** Runs one round of the engine, with the work that is due. @returns whether more work is left. */
   async round(isOnline: boolean): Promise<boolean> {
     const loop = this.#loop;
     const beganMs = this.#space.clock.monotonicMs();
@@ -133,7 +139,7 @@ export class Maintenance {
       if (loop.parts.budget.isShort) this.#collectCostMs = 0;
       if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
-    // A collection announces them.
+    // A collection announces the recovered files.
     if (loop.parts.archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
     this.#recoveredCount = loop.parts.archive.recoveredCount;
     if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
@@ -155,7 +161,10 @@ export class Maintenance {
     return this.#loop.reportFailure(() => this.#forgetReportAfterGap());
   }
 
-  /** The trackers may have forgotten this folder's state, because they were restored, or its user has left the group and come back. */
+  /**
+   * Forces a new report after a gap. The trackers may have forgotten this folder's state, because they were restored,
+   * or its user has left the group and come back.
+   */
   #forgetReportAfterGap(): void {
     if (this.#mustReport) this.#space.db.progress.reported = '';
     this.#mustReport = false;
@@ -169,7 +178,9 @@ export class Maintenance {
     return hasOdd || isLarge || budget.isShort || count >= foundCount * GROWTH.shareOfFiles;
   }
 
-  /** Collections take a small share of the time, however often they are asked for. */
+  /**
+   * Brings the next collection forward. Collections take a small share of the time, however often they are requested.
+   */
   #collectSoon(delayMs: number, share = SCAN_SHARE): void {
     const earliestMs = this.#collectedAtMs + this.#collectCostMs / share;
     this.#collectAtMs = Math.min(this.#collectAtMs, Math.max(earliestMs, this.#space.clock.monotonicMs() + delayMs));
@@ -211,8 +222,10 @@ export class Maintenance {
     this.#isPolling = recent.length + archive.returned.size > 0;
   }
 
-  /** Events are trusted on a local disk that is completely watched. A recursive watcher earns that trust, and elsewhere scanning has to
-   * find the changes. */
+  /**
+   * Returns the interval between safety scans. Events are trusted on a local disk that is completely watched. A
+   * recursive watcher earns that trust, and elsewhere scanning has to find the changes.
+   */
   #scanIntervalMs(): number {
     const lossy = Math.min(HOUR_MS, MINUTE_MS * 2 ** this.#cleanScanCount);
     return { exact: HOUR_MS, lossy, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#space.disk.events];

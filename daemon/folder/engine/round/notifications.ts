@@ -19,7 +19,10 @@ export class Notifications {
     this.#deliver = deliver;
   }
 
-  /** @param isBusy the folder is still applying earlier changes. */
+  /**
+   * Delivers a revision now, or at the end of the period during a stream.
+   * @param isBusy the folder is still applying earlier changes.
+   */
   add(revision: number, isBusy: boolean): void {
     if (!isBusy && !this.#isStream) this.#count = 0;
     if (revision !== this.#revision) this.#count++;

@@ -1,5 +1,6 @@
-// Deletes purged contents from the archive and the staging area. The reconciler first archives a visible file, as it does any removed one.
-// Each file is deleted right after the trackers were asked about it, so a content that was published again meanwhile stays.
+// Deletes purged contents from the archive and the staging area. The reconciler first archives a visible file, as it
+// does any removed one. Each file is deleted right after the trackers were queried about it, so a content that was
+// published again meanwhile stays.
 import { join, pathProblem } from '../../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
@@ -14,7 +15,7 @@ import type { Parts } from './parts.ts';
 
 const STAGED_NAME = /^[0-9a-f]{64}/;
 
-/** @throws MtError */
+/** Deletes the purged contents that the backlog names. @throws MtError */
 export async function deletePurged(parts: Parts): Promise<void> {
   const { space } = parts;
   const { purgeBacklog: backlog, archived } = space;
@@ -27,7 +28,7 @@ export async function deletePurged(parts: Parts): Promise<void> {
   backlog.onChecked(stuck);
 }
 
-/** @returns the purged files that are still there. */
+/** Deletes the purged ones among these archived files. @returns the purged files that are still there. */
 async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<Archived[]> {
   const { space, archive, destroyer } = parts;
   const { disk, trackers, inUse, archived, clock } = space;
@@ -61,8 +62,8 @@ function itemOf(path: string, hash: string): PurgeItem {
 }
 
 /**
- * The archived bundles that have a purged file, each with its other files. One that the trackers still know is a version of its own path, and
- * only a purge of that path ends it.
+ * Returns the archived bundles that have a purged file, each with its other files. One that the trackers still know is
+ * a version of its own path, and only a purge of that path removes it.
  */
 async function partlyPurged(
   { contents, trackers }: Workspace,
@@ -92,7 +93,10 @@ function keepMembers({ space, archive }: Parts, bundle: Archived, members: reado
   }
 }
 
-/** Unfinished transfers are named by their hash. A keeper has those for its archive in a subdirectory. */
+/**
+ * Deletes purged contents from the staging area. Unfinished transfers are named by their hash. A keeper has those for
+ * its archive in a subdirectory.
+ */
 async function purgeStaged({ disk, trackers, stagingDirectory }: Workspace): Promise<void> {
   const staged = [stagingDirectory, join(stagingDirectory, 'archive')].flatMap((directory) =>
     (disk.stat(directory) ? disk.list(directory) : []).flatMap((name) => {

@@ -30,22 +30,22 @@ export class TaskQueue {
     return this.#commandCount > 0 || (this.isBusy && !this.#loop.isIdle);
   }
 
-  /** Asks for a round. */
+  /** Requests a round. */
   wake(): void {
     const { clock, signal } = this.#loop.space;
     if (this.#isRoundQueued || signal.aborted) return;
     this.#isRoundQueued = true;
     const round = async (): Promise<void> => {
-      // Other work gets a turn between two rounds, and pending events are delivered.
+      // Other work can run between two rounds, and pending events are delivered.
       await clock.pause();
       this.#isRoundQueued = false;
       if (!signal.aborted) await this.#round();
     };
-    // Listeners hear of it once the queue is idle.
+    // Listeners are notified once the queue is idle.
     void this.#queue.push(round).then(() => this.notify());
   }
 
-  /** @param atMs on the monotonic clock. */
+  /** Requests a round at a given time. @param atMs on the monotonic clock. */
   wakeAt(atMs: number): void {
     const { clock, signal } = this.#loop.space;
     if (atMs >= (this.#alarm?.atMs ?? Number.POSITIVE_INFINITY) || signal.aborted) return;

@@ -1,5 +1,6 @@
-// Settles a commit that was unanswered when the user left the group. The trackers drop a departing member's token, so after a rejoin only
-// the group's tree tells what the commit has done. Files need nothing here: the trackers are asked about each.
+// Settles a commit that had no response when the user left the group. The trackers drop a departing member's token, so
+// after a rejoin only the group's tree shows what the commit has done. Files need nothing here: the trackers are
+// queried about each.
 
 import { assumedRemote, type Local } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
@@ -7,7 +8,10 @@ import { unconfirmed } from '../../core/reconcile.ts';
 import { recordMove } from '../apply/rebase.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Call it once the remote tree is complete. */
+/**
+ * Infers from the remote tree which effects of the unconfirmed commit were applied. Call it once the remote tree is
+ * complete.
+ */
 export function inferOutcome(space: Workspace): void {
   const { db, trees } = space;
   for (const effect of db.progress.unconfirmedEffects ?? []) {
@@ -26,7 +30,10 @@ export function inferOutcome(space: Workspace): void {
   delete db.progress.unconfirmedEffects;
 }
 
-/** Only a base shows that another directory has taken the name since, which must end its links. */
+/**
+ * Gives a base to a directory that the commit may have created. Only a base shows that another directory has taken the
+ * name since, which must revoke its public links.
+ */
 function noteDirectory({ trees }: Workspace, path: string, local: Local): void {
   const { base, remote } = trees.get(path);
   if (!base && local.kind === 'directory' && remote?.kind === 'directory')

@@ -5,22 +5,25 @@ import { DEBOUNCE_MS, LONE_MS } from '../base/debounce.ts';
 
 /** Events that arrive within this time are scanned together. */
 const COALESCE_MS = 20;
-/** A lone edit has rested by then, so one scan is enough for it. */
+/** The delay for an event about a synced file. A lone edit is quiet by then, so one scan suffices. */
 const EDIT_COALESCE_MS = LONE_MS + 10;
 /** From this many events without a pause, they are a burst. */
 const BURST_EVENTS = 50;
 const PAUSE_MS = 200;
-/** Less than the debounce, which counts from a file's ctime, so that no edit is published later. */
+/**
+ * The delay during a burst. It is less than the debounce, which counts from a file's ctime, so that no edit is
+ * published later.
+ */
 const BURST_COALESCE_MS = DEBOUNCE_MS / 4;
 
-/** All times are on the monotonic clock. */
+/** Coalesces a watcher's events. All times are on the monotonic clock. */
 export class Bursts {
   /** When the events since the last scan are to be scanned. */
   dueMs = Number.POSITIVE_INFINITY;
   #eventCount = 0;
   #lastEventMs = Number.NEGATIVE_INFINITY;
 
-  /** @param mayBeEdit whether the event is about a synced file. */
+  /** Counts an event, and schedules its scan. @param mayBeEdit whether the event is about a synced file. */
   onEvent(nowMs: number, mayBeEdit: () => boolean): void {
     this.#eventCount = nowMs - this.#lastEventMs > PAUSE_MS ? 1 : this.#eventCount + 1;
     this.#lastEventMs = nowMs;
@@ -28,7 +31,7 @@ export class Bursts {
     this.dueMs = Math.min(this.dueMs, nowMs + delayMs);
   }
 
-  /** Whether a round that has other work is to leave the events alone. */
+  /** Reports whether a round that has other work is to leave the events alone. */
   isCollecting(nowMs: number): boolean {
     return this.#eventCount >= BURST_EVENTS && nowMs < this.dueMs;
   }

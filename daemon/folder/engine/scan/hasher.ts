@@ -23,6 +23,7 @@ export class Hasher {
   }
 
   /**
+   * Hashes a file, or starts a background job for it.
    * @param onDone called when a background job has finished; the same call then returns its result.
    * @returns `changed` if the file no longer has the stamp of `stat`, and `secret` for a backup with the cluster key.
    * @throws NodeJS.ErrnoException, MtError
@@ -46,8 +47,8 @@ export class Hasher {
   }
 
   /**
-   * The known content that has the same bytes, or else `hashed`. A folder does not check a publisher's SHA-1, so a file that it received
-   * may hash to another manifest without having changed.
+   * Returns the known content that has the same bytes, or else `hashed`. A folder does not check a publisher's SHA-1,
+   * so a file that it received may hash to another manifest without having changed.
    * @param known the hashes of the contents that the file may have.
    */
   identify(hashed: Hashed, known: readonly string[]): Hashed {
@@ -60,7 +61,10 @@ export class Hasher {
     return hashed;
   }
 
-  /** Whether a background job has a result for this file, or will have one. @param stat only if it has this stamp. */
+  /**
+   * Reports whether a background job has a result for this file, or will have one.
+   * @param stat only if it has this stamp.
+   */
   has(diskPath: string, stat?: Stat): boolean {
     const job = this.#jobs.get(diskPath);
     return job !== undefined && (!stat || hasStamp(job.stat, stat));

@@ -8,7 +8,10 @@ import { extrasTest } from '../bundles/contents.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** @returns the entry with its full stamp, if it was imported and is unchanged. */
+/**
+ * Compares an imported entry with the disk.
+ * @returns the entry with its full stamp, if it was imported and is unchanged.
+ */
 export function confirmImported(space: Workspace, local: Local | null, diskPath: string, stat: Stat): Local | null {
   if (local?.ctime !== IMPORTED) return null;
   if (local.kind === 'file') return isUnchanged(local, stat) ? fileEntry(stat, local.content) : null;

@@ -8,7 +8,7 @@ import type { Stat } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** Programs give their temporary files other endings, or a leading dot or tilde. */
+/** The names of documents. Programs give their temporary files other endings, or a leading dot or tilde. */
 const DOCUMENT = /^[^.~].*\.(pdf|docx?|xlsx?|pptx?|od[tsp]|txt|md|csv|jpe?g|png|heic)$/i;
 
 export function isFinishedSave(space: Workspace, path: string, { size }: Stat): boolean {
@@ -19,14 +19,17 @@ export function isFinishedSave(space: Workspace, path: string, { size }: Stat): 
   if (!(isEdit || isNewDocument(space, path)) || space.db.progress.firstScan !== null) return false;
   // An unread revision may have a rule that ignores the file.
   if (space.notifiedRevision > space.db.progress.revision) return false;
-  // A watch shares what programs put out, often in steps.
+  // A watch shares what programs write, often in steps.
   if (space.record.mode !== 'two-way') return false;
   // A file that has lost half of its bytes is probably being written again.
   if (size > SMALL_FILE_BYTES_MAX || 2 * size <= (base?.local.size ?? 0)) return false;
   return orNull(() => space.inUse.mayBeUnfinished(space.diskPath(path), size)) === false;
 }
 
-/** A new directory may be about to get a .gitignore, or to be renamed. During a full scan, the file may turn out to be a moved one. */
+/**
+ * Reports whether the path is a new document in a synced directory. A new directory may be about to get a .gitignore,
+ * or to be renamed. During a full scan, the file may turn out to be a moved one.
+ */
 function isNewDocument({ trees, exclusions, fullScan }: Workspace, path: string): boolean {
   const { base, remote } = trees.get(path);
   if (base || remote || exclusions.usesGitignore || fullScan.isRunning || !DOCUMENT.test(lastName(path))) return false;

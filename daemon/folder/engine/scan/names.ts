@@ -3,10 +3,16 @@ import { isAscii, join, parentOf } from '../../../../codec/group-path.ts';
 import type { TreeView } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 
-/** FAT, NTFS and SMB drop dots and spaces at an end, have short names such as `LONGNA~1`, and name a stream after a colon. */
+/**
+ * Names that a disk may treat as another name. FAT, NTFS and SMB drop dots and spaces at an end, have short names such
+ * as `LONGNA~1`, and name a stream after a colon.
+ */
 const MAY_BE_ALIAS = /[. ]$|^ |~\d|:/;
 
-/** Whether `stat` cannot tell if the directory has exactly this name: it may have other spellings, or the disk may ignore case or a final dot. */
+/**
+ * Reports whether `stat` cannot show whether the directory has exactly this name: it may have other spellings, or the
+ * disk may ignore case or a final dot.
+ */
 export function needsListing(disk: Disk, directory: string, name: string): boolean {
   if (!isAscii(name) || MAY_BE_ALIAS.test(name)) return true;
   const upper = name.toUpperCase();
@@ -14,12 +20,12 @@ export function needsListing(disk: Disk, directory: string, name: string): boole
   return other !== name && disk.stat(join(directory, other)) !== null;
 }
 
-/** Whether two targets of a symlink differ at most in Unicode normalisation. */
+/** Reports whether two targets of a symlink differ at most in Unicode normalisation. */
 export function isSameTarget(a: string, b: string): boolean {
   return a === b || a.normalize() === b.normalize();
 }
 
-/** The target of the group's symlink at `path`, with each name as this disk spells it or will spell it. */
+/** Returns the target of the group's symlink at `path`, with each name as this disk spells it or will spell it. */
 export function spellTarget(view: TreeView, path: string, target: string): string {
   if (isAscii(target)) return target;
   let at = parentOf(path);

@@ -8,7 +8,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 /** RFC 1740, appendix B. */
 const APPLE_DOUBLE_MAGIC = Buffer.from([0x00, 0x05, 0x16, 0x07]);
 
-/** Deletes nothing if the directory has any other entry, and so stays. */
+/** Deletes a directory's OS metadata files, unless it has any other entry and so stays. */
 export function deleteOsMetadata(space: Workspace, directory: string): void {
   const { disk, trees } = space;
   const osMetadata = trees.children(directory).filter(isOsMetadata);
@@ -21,7 +21,10 @@ export function deleteOsMetadata(space: Workspace, directory: string): void {
   for (const { path } of osMetadata) trees.update(path, { local: null, state: 'dirty' });
 }
 
-/** For a file with a name of litter. A user may call a file `._notes.txt` too, so such a name counts only for an AppleDouble file. */
+/**
+ * Reports whether a file with the name of OS metadata really is that. A user may call a file `._notes.txt` too, so such
+ * a name counts only for an AppleDouble file.
+ */
 export function hasOsMetadataContent({ disk }: Workspace, diskPath: string): boolean {
   try {
     return (

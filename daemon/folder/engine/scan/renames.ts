@@ -6,7 +6,10 @@ import { isSameFile, type Local, type Row } from '../../core/entries.ts';
 import { isSelectedWhole } from '../../core/selection.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-/** The row that a directory has just left for this one, if the scanner would give the unchanged entries below it no marks. */
+/**
+ * Returns the row that a directory has just left for this one, if the scanner would give the unchanged entries below it
+ * no marks.
+ */
 export function formerRowOf(space: Workspace, row: Row, found: Local): Row | undefined {
   const { trees, db, record } = space;
   if (row.base || row.remote || row.local || db.progress.firstScan) return undefined;

@@ -10,7 +10,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 export class Strays {
   readonly #space: Workspace;
-  /** By inode and, where inodes may change, by birth time. Read when it is first needed. */
+  /** The stats of those entries, by inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
   /** One of those places has left its path since the scan, or cannot be reached, so any missing entry may have gone with it. */
   #hasMoved = false;
@@ -19,7 +19,10 @@ export class Strays {
     this.#space = space;
   }
 
-  /** @param local a missing entry, as its base describes it. */
+  /**
+   * Reports whether an entry may have moved to a place that cannot be scanned.
+   * @param local a missing entry, as its base describes it.
+   */
   has(local: Local): boolean {
     const isIt = (stat: Stat): boolean => {
       if (stat.kind === 'directory')

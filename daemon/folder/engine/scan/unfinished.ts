@@ -10,7 +10,11 @@ const DOWNLOAD_ENDINGS = ['.part', '.crdownload'];
 /** rsync writes to `.NAME.XXXXXX`, with six random letters and digits. A word, as in `.env.sample`, is no such ending. */
 const RSYNC_NAME = /^\..+\.(?![a-z]{6})[A-Za-z0-9]{6}$/s;
 
-/** @param isOverdue it has waited as long as a log may. @throws NodeJS.ErrnoException */
+/**
+ * Reports whether a file must wait for its writer.
+ * @param isOverdue it has waited as long as a log may.
+ * @throws NodeJS.ErrnoException
+ */
 export function isUnfinished(
   space: Workspace,
   row: Row,

@@ -1,4 +1,4 @@
-// What must be durable before the next checkpoint, and the files whose flush has failed.
+// Tracks what must be durable before the next checkpoint, and the files whose flush has failed.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import type { Local, Row } from '../../core/entries.ts';
@@ -16,7 +16,10 @@ export class Flushes {
   #changeCount = 0;
   /** That count when the last flush of the whole disk began. */
   #wholeAt = -1;
-  /** As `Progress.failedFlushes`, which the failed round's rollback would reset. The value: a scan has met it since the last full one. */
+  /**
+   * An in-memory copy of `Progress.failedFlushes`, which a failed round's rollback would reset. The value is whether a
+   * scan has seen the file since the last full scan.
+   */
   readonly #failed: Map<string, boolean>;
 
   constructor(space: FolderContext, archiveDirectory: string) {
@@ -25,7 +28,7 @@ export class Flushes {
     this.#failed = new Map(space.db.progress.failedFlushes?.map((key) => [key, false]));
   }
 
-  /** An event or a scan shows a change. */
+  /** Records that an event or a scan shows a change. */
   onChange(): void {
     this.#changeCount++;
   }
@@ -41,12 +44,15 @@ export class Flushes {
     }
   }
 
-  /** As `add`, for an entry that is still as the scanner saw it. One flush of the whole disk covers all commits that follow a scan. */
+  /**
+   * Schedules the flush of an entry that is still as the scanner saw it. One flush of the whole disk covers all commits
+   * that follow a scan.
+   */
   addScanned({ path, local }: Row): void {
     if (this.#wholeAt !== this.#changeCount) this.add(this.#space.diskPath(path), local?.kind === 'file');
   }
 
-  /** @throws NodeJS.ErrnoException */
+  /** Flushes the scheduled files and directories. @throws NodeJS.ErrnoException */
   async run(): Promise<void> {
     if (this.#directories.size === 0) return;
     const changeCount = this.#changeCount;
@@ -61,8 +67,9 @@ export class Flushes {
   }
 
   /**
-   * Whether the file's flush has failed, and it was not written since. A second flush would succeed without writing (`isFailedFlush`), and
-   * the daemon does not write into a user's file. The base's own bytes were flushed earlier.
+   * Reports whether the file's flush has failed, and it was not written since. A second flush would succeed without
+   * writing (`isFailedFlush`), and the daemon does not write into a user's file. The base's own bytes were flushed
+   * earlier.
    */
   hasFailed({ base }: Row, file: Written): boolean {
     if (this.#failed.size === 0) return false;
@@ -93,7 +100,7 @@ export class Flushes {
   }
 }
 
-/** Without the ctime, since a rename or a chmod writes no content. */
+/** Returns the key of a file's written state. It omits the ctime, since a rename or a chmod writes no content. */
 function keyOf({ inode, size, mtime }: Written): string {
   return `${inode} ${size} ${mtime}`;
 }

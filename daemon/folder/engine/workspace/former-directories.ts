@@ -1,6 +1,7 @@
-// Keeps what a user wrote in one directory of the group out of the links of another. When the group replaces a directory, the one on this disk
-// continues as the new one, with all that is still unpublished in it. The directory gets the mark `wasIn`, which covers everything below it,
-// scanned or not. Each scan of a marked directory passes the mark to its entries, and ends it once the directory has been read whole.
+// Keeps what a user wrote in one directory of the group out of the public links of another. When the group replaces a
+// directory, the one on this disk continues as the new one, with all that is still unpublished in it. The directory
+// gets the mark `wasIn`, which covers everything below it, scanned or not. Each scan of a marked directory passes the
+// mark to its entries, and clears it once the directory has been read whole.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSame, isSameFile, type Local, type Marks, type Row } from '../../core/entries.ts';
@@ -8,7 +9,7 @@ import type { PublishStep } from '../../core/steps.ts';
 import type { Trees } from '../database/trees.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Whether the disk still has a directory that the group has replaced by another one. */
+/** Reports whether the disk still has a directory that the group has replaced by another one. */
 function isSucceeded({ base, local, remote, marks }: Row): boolean {
   if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
   // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with that folder's commit.
@@ -16,19 +17,28 @@ function isSucceeded({ base, local, remote, marks }: Row): boolean {
   return base.remote.id !== remote.id;
 }
 
-/** Whether a new directory has the path of a group's directory that this disk has under another name, as when a rename was refused. */
+/**
+ * Reports whether a new directory has the path of a group's directory that this disk has under another name, as when a
+ * rename was refused.
+ */
 function isInPlaceOfOther(trees: Trees, { base, local, remote }: Row): boolean {
   if (base || local?.kind !== 'directory' || remote?.kind !== 'directory' || !remote.id) return false;
   return trees.withBaseId(remote.id).some((other) => !isSameFile(other.base!.local, local));
 }
 
-/** Whether the local directory is marked, or needs the mark once the group's directory at its path becomes its base. */
+/**
+ * Reports whether the local directory is marked, or needs the mark once the group's directory at its path becomes its
+ * base.
+ */
 export function isFormerDirectory({ trees }: Workspace, row: Row): boolean {
   const isMarked = row.marks.wasIn !== undefined && row.local?.kind === 'directory';
   return isMarked || isSucceeded(row) || isInPlaceOfOther(trees, row);
 }
 
-/** The mark for an entry whose content was not meant for the group's directory at its path. Only the directories above it are still its own. */
+/**
+ * Returns the mark for an entry whose content was not meant for the group's directory at its path. Only the directories
+ * above it are still its own.
+ */
 export function markOfFormer(trees: Trees, row: Row): readonly number[] {
   const ancestors = ancestorsOf(row.path, trees);
   return nearestMark([...ancestors, row]) ?? ancestors.flatMap(({ remote }) => remote?.id || []);
@@ -39,11 +49,14 @@ export function markAsFormer({ trees }: Workspace, path: string): void {
   trees.update(path, { marks: { ...row.marks, wasIn: markOfFormer(trees, row) } });
 }
 
-/** Call it when a scan has read a directory's entries, and before it reads the subdirectories. */
+/**
+ * Passes a directory's `wasIn` mark to its unpublished entries. Call it when a scan has read a directory's entries, and
+ * before it reads the subdirectories.
+ */
 export function passMarkDown({ trees, policy, isActive }: Workspace, path: string): void {
   const row = trees.get(path);
   const { wasIn } = row.marks;
-  // An ended folder and an ignored directory have rows only for some entries.
+  // An inactive folder and an ignored directory have rows only for some entries.
   if (!wasIn || !isActive || policy.ignoredBy(path, true) !== null) return;
   for (const { path: inner, local, remote, marks } of trees.children(path)) {
     const isCovered = local && (local.kind === 'directory' || !isSame(local, remote));
@@ -53,7 +66,10 @@ export function passMarkDown({ trees, policy, isActive }: Workspace, path: strin
   if (row.base || row.remote?.kind === 'directory') trees.update(path, { marks: { ...row.marks, wasIn: undefined } });
 }
 
-/** Call it before the daemon moves an entry. The mark of a directory above would no longer cover it. */
+/**
+ * Copies an ancestor's `wasIn` mark to an entry. Call it before the daemon moves an entry. The mark of a directory
+ * above would no longer cover it.
+ */
 export function markIfLeaving(trees: Trees, path: string): void {
   const { base, local, marks } = trees.get(path);
   const wasIn = marks.wasIn ? undefined : nearestMark(ancestorsOf(path, trees));
@@ -61,7 +77,10 @@ export function markIfLeaving(trees: Trees, path: string): void {
     trees.update(path, { marks: { ...marks, wasIn } });
 }
 
-/** The mark for an entry that the scanner finds at the path to which the group has moved it. A run that crashed has renamed it. */
+/**
+ * Returns the mark for an entry that the scanner finds at the path to which the group has moved it. A run that crashed
+ * has renamed it.
+ */
 export function markOfMoved(trees: Trees, { base, local, remote }: Row, found: Local): Marks | undefined {
   if (base || local || !remote?.id) return undefined;
   const source = trees.withBaseId(remote.id).find((other) => other.base!.local.inode === found.inode);
@@ -69,13 +88,18 @@ export function markOfMoved(trees: Trees, { base, local, remote }: Row, found: L
   return wasIn && { wasIn };
 }
 
-/** Call it before a row loses its local entry. If that is only because a directory above is ignored now, that one keeps the mark. */
+/**
+ * Passes an entry's `wasIn` mark to its ignored ancestor, if it has one. Call it before the row loses its local entry.
+ */
 export function keepMarkIfIgnored({ trees, policy }: Workspace, { path, marks: { wasIn } }: Row): void {
   const ignored = wasIn && ancestorsOf(path, trees).find((above) => policy.ignoredBy(above.path, true) !== null);
   if (ignored?.local && !ignored.marks.wasIn) trees.update(ignored.path, { marks: { ...ignored.marks, wasIn } });
 }
 
-/** The directories that an entry would enter, although it was changed or lost in others. Their links must not show it. */
+/**
+ * Returns the directories that an entry would enter, although it was changed or lost in others. Their links must not
+ * show it.
+ */
 export function otherDirectoriesAbove({ trees }: Workspace, row: Row, { op }: PublishStep): number[] {
   if (op === 'remove' || op === 'touch') return [];
   const all = ancestorsOf(row.path, trees);
@@ -88,7 +112,7 @@ export function otherDirectoriesAbove({ trees }: Workspace, row: Row, { op }: Pu
   return first < 0 ? [] : ancestors.slice(first).map((above) => above.remote!.id);
 }
 
-/** @param levels outermost first. */
+/** Returns the innermost `wasIn` mark. @param levels outermost first. */
 function nearestMark(levels: readonly Row[]): readonly number[] | undefined {
   return levels.findLast(({ marks }) => marks.wasIn)?.marks.wasIn;
 }

@@ -7,7 +7,7 @@ import { parentOf } from '../../../../codec/group-path.ts';
 const RESTARTS_MAX = 3;
 
 export class FullScan {
-  /** From `begin` until `end`, even if every directory has been read. */
+  /** True from `begin` until `end`, even if every directory has been read. */
   isRunning = false;
   /** The folder had no rows before this scan, so nothing that it finds can be a rename or part of a mass change. */
   isOfNewFolder = false;
@@ -17,7 +17,7 @@ export class FullScan {
   hasFoundMissed = false;
   /** The directories that were found and not read yet. Nothing below them has been read either. */
   readonly #unread = new Set<string>();
-  /** Their order, depth first, the next one last. Some may have been read out of turn. */
+  /** The order of the unread directories, depth first, the next one last. Some may have been read out of order. */
   #stack: string[] = [];
   /** Paths that are to be reconciled, so the directories at and above them are read first. */
   readonly #urgent = new Set<string>();
@@ -33,7 +33,7 @@ export class FullScan {
     return this.#unread.size > 0;
   }
 
-  /** @param pending the paths whose changes were being scanned or debounced before. */
+  /** Starts or restarts the scan. @param pending the paths whose changes were being scanned or debounced before. */
   begin(pending: Iterable<string>): void {
     this.#restartCount = this.isRunning ? this.#restartCount + 1 : 0;
     if (!this.isRunning) for (const path of pending) this.#reported.add(path);
@@ -75,12 +75,12 @@ export class FullScan {
     return directory;
   }
 
-  /** Whether this very directory was found and not read yet. */
+  /** Reports whether this directory itself was found and not read yet. */
   isUnread(directory: string): boolean {
     return this.#unread.has(directory);
   }
 
-  /** @returns whether a directory at or above the path is unread. The next step reads it. */
+  /** Makes the next step read the unread directories at or above a path. @returns whether there are any. */
   hurry(path: string): boolean {
     const isUnread = this.#unreadAbove(path) !== null;
     if (isUnread) this.#urgent.add(path);
@@ -97,7 +97,7 @@ export class FullScan {
     if (this.isRunning) this.#reported.add(path);
   }
 
-  /** The scanner has found that the path has changed. */
+  /** Records that the scanner has found that the path has changed. */
   onChanged(path: string): void {
     if (this.isRunning && !this.#reported.has(path)) this.hasFoundMissed = true;
   }

@@ -4,7 +4,7 @@
 import { type Disk, errnoOf, RootChanged } from '../../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 
-/** Fixed, so that one sector write replaces the whole content. */
+/** The generation's width is fixed, so that one sector write replaces the whole content. */
 const DIGITS = 16;
 
 export class Marker {
@@ -18,20 +18,23 @@ export class Marker {
     this.#path = markerPath(groupId, folderId);
   }
 
-  /** The marker is written before the database, so after a crash it may be one ahead. */
+  /**
+   * Compares the marker with the database's generation. The marker is written before the database, so after a crash it
+   * may be one ahead.
+   */
   compare(generation: number): 'same' | 'other' | 'missing' {
     if (this.#disk.stat(this.#path)?.kind !== 'file') return 'missing';
     const found = Number(Buffer.from(this.#disk.read(this.#path)).toString('latin1'));
     return found === generation || found === generation + 1 ? 'same' : 'other';
   }
 
-  /** @throws RootChanged if the marker is not at `generation`. */
+  /** Checks the marker. @throws RootChanged if the marker is not at `generation`. */
   require(generation: number): void {
     this.#disk.release();
     if (this.compare(generation) !== 'same') throw new RootChanged('the marker has changed');
   }
 
-  /** @throws RootChanged */
+  /** Checks the marker, and durably increments its generation. @throws RootChanged */
   async advance(generation: number): Promise<void> {
     this.require(generation);
     await this.#write(generation + 1);

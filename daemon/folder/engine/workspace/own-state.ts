@@ -1,4 +1,4 @@
-// What a folder says about itself. Its status and its report to the trackers both come from here, so that they agree.
+// Computes a folder's overall state. Its status and its report to the trackers both come from here, so that they agree.
 import type { FolderState } from '../../../../codec/tracker/tree-rpc.ts';
 import { PENDING } from '../../core/states.ts';
 import type { Workspace } from './workspace.ts';

@@ -1,4 +1,5 @@
-// Which archived files may be purged and are not deleted yet. The database only says whether there are any, so after a restart it is all.
+// Tracks the archived files that may be purged and are not deleted yet. The database records only whether there are
+// any, so a restart checks all files.
 import type { FolderDb } from '../database/folder-db.ts';
 
 export class PurgeBacklog {
@@ -20,7 +21,7 @@ export class PurgeBacklog {
     return purged === undefined || cleanAfter === purged;
   }
 
-  /** Whether there is a file that the trackers were not asked about. */
+  /** Whether there is a file that the trackers were not queried about. */
   get hasUnchecked(): boolean {
     return (
       !this.isClean && (this.#unchecked.size > 0 || this.#checked !== this.#db.progress.purged || this.stuck.size === 0)
@@ -38,7 +39,7 @@ export class PurgeBacklog {
     delete this.#db.progress.cleanAfter;
   }
 
-  /** All of `names` were checked. */
+  /** Records that all of `names` were checked. */
   onChecked(stuck: ReadonlyMap<string, string>): void {
     this.reset();
     this.#checked = this.#db.progress.purged!;
@@ -46,7 +47,7 @@ export class PurgeBacklog {
     if (stuck.size === 0) this.#db.progress.cleanAfter = this.#checked;
   }
 
-  /** Call it when `progress` was replaced or distrusted. */
+  /** Forgets the checks in memory. Call it when `progress` was replaced or distrusted. */
   reset(): void {
     this.#unchecked.clear();
     this.stuck.clear();

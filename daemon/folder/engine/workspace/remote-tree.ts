@@ -19,7 +19,10 @@ export function setRemote({ trees }: Workspace, path: string, remote: Remote | n
   trees.update(path, { remote, marks: { ...row.marks, incoming, ...doubt }, state });
 }
 
-/** Whether another computer's file has overtaken a lost one that this folder was about to publish again. It may be an edit of that one. */
+/**
+ * Reports whether another computer's file has overtaken a lost one that this folder was about to publish again. It may
+ * be an edit of that one.
+ */
 function maySupersede(remote: Remote, row: Row): boolean {
   if (remote.kind !== 'file' || row.local?.kind !== 'file') return false;
   if (!isLostCopy(row) && (row.base || row.marks.queried !== row.local.content)) return false;
@@ -31,7 +34,7 @@ function hasUnappliedAttributes({ base, local, remote }: Row): boolean {
   return remote.executable !== base.remote.executable || remote.mtimeMs !== base.remote.mtimeMs;
 }
 
-/** Whether the row's remote entry is still to be installed, as far as the row knows. */
+/** Reports whether the row's remote entry is still to be installed, as far as the row knows. */
 export function isUnapplied({ base, remote, state }: Row): boolean {
   if (!remote || state === 'unselected') return false;
   if (!isSame(remote, base?.remote)) return true;
