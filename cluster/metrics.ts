@@ -1,5 +1,5 @@
-// The numbers that a tracker gives to Prometheus: its role in the cluster, the speed of its disk, its connections. They never name a
-// user or a group.
+// A tracker's Prometheus metrics: its role in the cluster, its disk's speed and its connections. They never name a user
+// or a group.
 import { createMetrics, type Metrics } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
 import type { EngineStatus } from './node/replication/engine.ts';
@@ -11,14 +11,17 @@ const ROLES: readonly EngineStatus['role'][] = ['leader', 'follower', 'candidate
 /** In seconds, from a fast SSD to a failing disk. */
 const COMMIT_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
-/** Answers before the cluster has formed, too. @throws MtError ADDRESS_IN_USE */
+/**
+ * Starts the metrics and health server, which responds even before the cluster has formed.
+ * @throws MtError ADDRESS_IN_USE
+ */
 export async function monitorTracker(port: number, supervisor: Supervisor): Promise<Monitor> {
   const metrics = await createMetrics(VERSION);
   describeTracker(metrics, supervisor);
   return startMonitor({ port, registry: metrics.registry, whyNotReady: () => whyNotReady(supervisor) });
 }
 
-/** null if it can serve commands and reads, which needs a cluster with a leader. Otherwise the reason. */
+/** Returns why the tracker cannot serve commands and reads, or null if it can. That needs a cluster with a leader. */
 function whyNotReady({ tracker }: Supervisor): string | null {
   const engine = tracker?.engine;
   if (!engine) return tracker?.waitingFor || 'starting';

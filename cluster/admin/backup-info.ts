@@ -9,7 +9,7 @@ import { KEY_BACKUP_ID } from '../../codec/system/files/key-backups.ts';
 import { DamageError, openReadOnly } from '../persistence/database.ts';
 
 const infoSchema = v.object({
-  /** Of the cluster key. Empty if they were unknown. */
+  /** The cluster key's fingerprints. Empty if they were unknown. */
   fingerprints: v.array(fingerprintSchema),
   /** The key file's text, with `--with-key`. */
   pem: v.nullable(v.string()),
@@ -20,7 +20,10 @@ const infoSchema = v.object({
 });
 export type BackupInfo = v.InferOutput<typeof infoSchema>;
 
-/** The backups of releases up to 0.3.0 say nothing. @throws DamageError */
+/**
+ * Reads a backup's `backup_info`. Backups of releases up to 0.3.0 have none, and give empty values.
+ * @throws DamageError
+ */
 export function readBackupInfo(file: string): BackupInfo {
   using db = closing(openReadOnly(file));
   const hasTable = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'backup_info'").get() !== undefined;

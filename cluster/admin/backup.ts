@@ -72,7 +72,7 @@ export const backup: Subcommand = {
   },
 };
 
-/** Where the tracker's key is, and its fingerprints if the tracker has recorded them. */
+/** Returns the path of the tracker's key, and its fingerprints if the tracker has recorded them. */
 function keyOf(
   dataDir: string,
   flag: string | undefined,

@@ -1,5 +1,5 @@
-// Connects a subcommand to a running cluster. It dials the trackers of the tracker file in turn with a certificate
-// signed by the cluster key, and uses the first that answers.
+// Connects a subcommand to a running cluster. It dials the trackers of the tracker file in order, with a certificate
+// signed by the cluster key, and uses the first that responds.
 
 import { existsSync } from 'node:fs';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
@@ -20,7 +20,7 @@ import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { needsNewerTrackers } from '../state/access/guards.ts';
 
-/** From the first dial to the last answer. A membership change may wait for another one. */
+/** The timeout of an admin call. A membership change may have to wait for another. */
 export const ADMIN_MS = 15_000;
 
 /** The options that locate the cluster, shared by these subcommands. */
@@ -30,7 +30,7 @@ export const CLUSTER_OPTIONS = {
   json: { type: 'boolean' },
 } as const;
 export const CLUSTER_USAGE = '[--tracker-info FILE] [--cluster-key FILE] [--json]';
-/** Where it is in a checkout, and beside a service. */
+/** The default tracker file, as in a checkout or a service's directory. */
 const INFO_DEFAULT = 'tracker_info.txt';
 
 export interface ClusterValues {
@@ -39,7 +39,10 @@ export interface ClusterValues {
 }
 export type AdminConnection = RpcConnection<AdminApi, Record<never, never>, typeof trackerHelloSchema>;
 
-/** @returns what `work` returns. @throws MtError TRACKER_UNREACHABLE when no tracker answers, or why they refuse. */
+/**
+ * Runs `work` over an admin connection, and returns its result.
+ * @throws MtError TRACKER_UNREACHABLE if no tracker responds, or the trackers' refusal.
+ */
 export async function withCluster<T>(
   values: ClusterValues,
   env: NodeJS.ProcessEnv,
@@ -80,7 +83,7 @@ async function withTrackersOf<T>(
       isAsked = true;
       return await work(connection, infoPath);
     } catch (error) {
-      // The cluster's answer is final. If a tracker is down, frozen or without a quorum, the next one is tried.
+      // The cluster's response is final. Try the next tracker only if this one is down, frozen or without a quorum.
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');
       if (!isNextOne && (isAsked || !isMtError(error, 'TIMEOUT'))) throw error;
       if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
@@ -90,7 +93,9 @@ async function withTrackersOf<T>(
   throw unreachable(info);
 }
 
-/** The default tracker files: in the working directory, and that of a tracker started here without arguments. */
+/**
+ * Returns the default tracker files: in the working directory, and that of a tracker started here without arguments.
+ */
 function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
   const own = ownTrackerInfo(ownTrackerDir(env));
   const there = [INFO_DEFAULT, ...(existsSync(own) ? [own, knownTrackers(env)] : [])].filter((path) =>
@@ -99,12 +104,12 @@ function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
   return there.length > 0 ? there : [INFO_DEFAULT];
 }
 
-/** An older tracker would call the request malformed. @throws MtError PROTOCOL_VERSION */
+/** Throws PROTOCOL_VERSION if the tracker predates protocol 8, since it would reject the request as malformed. */
 export function requireProtocol8({ version }: AdminConnection, what: string): void {
   if (version < PROTOCOL_SINCE.secondFactor) throw needsNewerTrackers(what);
 }
 
-/** Every account. */
+/** Returns all accounts. */
 export function listUsers(cluster: AdminConnection) {
   return listAll(async (page) => {
     const { users, next } = await cluster.call('users', page, { timeoutMs: ADMIN_MS });
@@ -112,7 +117,7 @@ export function listUsers(cluster: AdminConnection) {
   });
 }
 
-/** A whole listing, page after page. */
+/** Fetches every page of a listing, and returns all rows. */
 export async function listAll<T>(
   ask: (page: { after: string | null; limit: number }) => Promise<{ rows: T[]; next: string | null }>,
 ): Promise<T[]> {

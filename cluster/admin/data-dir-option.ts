@@ -8,10 +8,10 @@ import { DATABASE_FILE } from '../persistence/store.ts';
 import { parseNumber } from '../process/arguments.ts';
 import { defaultDataDir } from '../process/paths.ts';
 
-/** Default directories are looked for under these numbers. */
+/** The highest tracker number whose default directory is tried. */
 const NUMBERS_TRIED = 16;
 
-/** @throws MtError PATH_NOT_FOUND, INVALID_ARGUMENT */
+/** Returns the data directory to use. @throws MtError PATH_NOT_FOUND, INVALID_ARGUMENT */
 export function chooseDataDir(option: string | undefined, number: string | undefined, env: NodeJS.ProcessEnv): string {
   if (option !== undefined) return resolveTypedPath(option, env);
   if (number !== undefined) return defaultDataDir(env, parseNumber(number));

@@ -70,7 +70,7 @@ function print({ row, applied }: Replayed, nowMs: number, { since, user, group, 
   }
 }
 
-/** A membership change as an event. A new leader's no-op entry yields none. */
+/** Converts a membership change to an event. A new leader's no-op entry yields none. */
 function membersIn(row: EntryRow): Record<string, unknown>[] {
   if (KIND_NAME[row.kind] !== 'config') return [];
   const membership = decodeMembership(row.data);
@@ -90,7 +90,7 @@ function membersIn(row: EntryRow): Record<string, unknown>[] {
   ];
 }
 
-/** An event as plain JSON values: hashes in hex. */
+/** Converts an event to plain JSON values, with hashes in hex. */
 function shown(event: StateEvent): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(event).map(([key, value]) => [

@@ -1,6 +1,6 @@
 // A plain table for terminals.
 
-/** Each column as wide as its widest cell; no line ends in spaces. */
+/** Formats a table, with each column as wide as its widest cell and no trailing spaces. */
 export function inColumns(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const all = [head, ...rows];
   const widths = head.map((_, at) => Math.max(...all.map((row) => row[at]!.length)));

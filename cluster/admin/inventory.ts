@@ -17,7 +17,7 @@ import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
-/** A pipe's capacity. */
+/** The size of an output chunk: a pipe's capacity. */
 const CHUNK_LENGTH = 65_536;
 
 export const inventory: Subcommand = {

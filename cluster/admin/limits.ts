@@ -12,7 +12,7 @@ import { parseOptions, parseRegistration, usage } from '../process/arguments.ts'
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
-/** --json names all. */
+/** The most accounts named in the text output. --json names all. */
 const LISTED_MAX = 20;
 
 const OWN = {

@@ -36,7 +36,7 @@ export const members: Subcommand = {
   },
 };
 
-/** The tracker that answers may be a follower that has not heard of the new one yet. */
+/** Appends the new tracker to the tracker file. It is passed explicitly, since a follower may not list it yet. */
 async function appendTo(infoPath: string, cluster: AdminConnection, added: TrackerAt): Promise<void> {
   const { trackers } = await cluster.call('members', {}, { timeoutMs: ADMIN_MS });
   const earlier = trackers.flatMap(({ number, address }) => {

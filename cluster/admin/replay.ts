@@ -34,8 +34,8 @@ export const replayCommand: Subcommand = {
 };
 
 /**
- * The state after entry `until`; with null, after the last committed one.
- * @throws MtError INVALID_ARGUMENT if the log here does not cover it.
+ * Returns a dump of the state after entry `until`, or after the last committed entry if that is null.
+ * @throws MtError INVALID_ARGUMENT if this log does not cover it.
  */
 function replayed(archive: Archive, until: number | null): Dump {
   const { anchor, state, more } = replay(archive, sha256);

@@ -53,7 +53,7 @@ export const retireStore: Subcommand = {
   },
 };
 
-/** Further lines for an answer, or ''. */
+/** Formats the files that only the store has as extra output lines; '' if there are none. */
 export function storeCopiesText({ only_copies: copies, unnamed }: StoreCopies): string {
   if (copies === undefined) return '';
   const lines = copies.map(({ group_id, path }) => `  ${group_id}: ${maskBidi(path)}`);

@@ -46,7 +46,11 @@ function parseHead(typed: string): Head {
   return { index: Number(index), hash };
 }
 
-/** A stored chain hash proves nothing by itself, so the chain is computed from the first entry. @throws MtError INTEGRITY */
+/**
+ * Checks the log against an audit export's head. A stored chain hash proves nothing by itself, so the chain is
+ * recomputed from the first entry.
+ * @throws MtError INTEGRITY
+ */
 function requireHead(archive: Archive, { index, hash }: Head): string {
   const [row] = archive.log.rows(index, index + 1);
   if (row === undefined || archive.history.first() !== 1) {
@@ -65,20 +69,25 @@ function requireHead(archive: Archive, { index, hash }: Head): string {
 
 export interface Verified {
   readonly report: string;
-  /** At the commit index. It ends with the archive. */
+  /** The state at the commit index, valid until the archive is closed. */
   readonly state: State;
   /** The state file is damaged, and `state` was made from the log alone. */
   readonly isRebuilt: boolean;
 }
 
-/** @throws DamageError @throws StateDamageError if the log cannot replace a damaged state. */
+/**
+ * Verifies the log, the state and the manifests, and compares the state with a replay.
+ * @throws DamageError
+ * @throws StateDamageError if the log cannot replace a damaged state.
+ */
 export function verifyArchive(archive: Archive): Verified {
   return withEitherState(archive, verifyAll);
 }
 
 /**
- * For a backup, whose cost must not grow with the log's age: as `verifyArchive`, but the entries before the state are checked and not
- * applied. A restore starts from that state. @throws as `verifyArchive`.
+ * Like `verifyArchive`, but checks the entries before the state without applying them, so that a backup's cost does not
+ * grow with the log's age. A restore starts from that state.
+ * @throws as `verifyArchive`.
  */
 export function verifyFromState(archive: Archive): Verified {
   return withEitherState(archive, (one) => {
@@ -92,8 +101,9 @@ export function verifyFromState(archive: Archive): Verified {
 }
 
 /**
- * For a restore, which accepts every file that `backup` has accepted. If only the replay of the earlier entries fails, that is a warning:
- * the state is the one that the cluster has served. @throws as `verifyFromState`.
+ * Verifies a backup for a restore, accepting every file that `backup` accepted. A failed replay of the earlier entries
+ * is only a warning, since the stored state is what the cluster served.
+ * @throws as `verifyFromState`.
  */
 export function verifyBackup(archive: Archive): Verified & { readonly warning: string | null } {
   try {
@@ -160,14 +170,14 @@ function latestStateOf(archive: Archive): Replay {
   return latest;
 }
 
-/** The file itself: a copy has new pages. */
+/** Scrubs the state file itself, since a copy would have new pages. */
 function scrubFile(path: string, savedAt: number): void {
   using file = closing(new StateFile(path, 'read'));
   requireNotOlder(file, savedAt);
   scrubAll(file.state);
 }
 
-/** @returns how many there are. */
+/** Checks every version's manifest against its hash, and returns the number of manifests. */
 export function verifyManifests(state: State): number {
   const condition = `rowid > ? AND kind = 0 ORDER BY rowid ${LIMIT}`;
   for (const row of paged<EntryRow>((last, limit) =>

@@ -5,7 +5,11 @@ import { MtError } from '../../codec/errors.ts';
 import { type Archive, openArchive } from '../persistence/archive.ts';
 import { isDamage } from '../persistence/database.ts';
 
-/** @param dataDir or a backup's file. @returns what `read` returns. @throws MtError PATH_NOT_FOUND; INTEGRITY when the data is damaged. */
+/**
+ * Runs `read` on the opened archive, and returns its result.
+ * @param dataDir a data directory or a backup file.
+ * @throws MtError PATH_NOT_FOUND; INTEGRITY if the data is damaged.
+ */
 export async function withArchive<T>(dataDir: string, read: (archive: Archive) => T | Promise<T>): Promise<T> {
   try {
     using archive = closing(openArchive(dataDir));
@@ -15,7 +19,10 @@ export async function withArchive<T>(dataDir: string, read: (archive: Archive) =
   }
 }
 
-/** Damage that we or SQLite found, as INTEGRITY; a running tracker's exclusive lock, as DATA_DIR_LOCKED; any other error as it is. */
+/**
+ * Converts corruption errors to INTEGRITY and a running tracker's exclusive lock to DATA_DIR_LOCKED. Other errors are
+ * unchanged.
+ */
 export function explainDamage(dataDir: string, error: unknown): unknown {
   if ((error as { code?: string }).code === 'SQLITE_BUSY') {
     return new MtError(

@@ -1,5 +1,5 @@
-// Serves the calls of other trackers (codec/cluster/tracker-channel.ts). They hold the cluster key, so this tracker believes them. But it refuses
-// trackers of other clusters and those that are not members yet.
+// Serves the calls of other trackers (codec/cluster/tracker-channel.ts). They hold the cluster key, so they are
+// trusted, but trackers of other clusters and those that are not members yet are refused.
 
 import type { ChannelApi, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -19,13 +19,13 @@ export interface ChannelServerContext {
   readonly formation: () => Formation | null;
   readonly member: () => Member | null;
   readonly standby: () => Standby | null;
-  /** Only a tracker that belongs to a cluster is sure to have one. */
+  /** Returns the tracker's database, which is only certain to exist once the tracker belongs to a cluster. */
   readonly store: () => Store;
   readonly join: (clusterId: string) => void;
   /** Sets the trackers to connect to until the log has the membership. */
   readonly meet: (members: readonly TrackerAt[]) => void;
   readonly onRemoved: () => void;
-  /** Anything unusual about this tracker, or null. */
+  /** Returns a status note on anything unusual about this tracker, or null. */
   readonly note: () => string | null;
 }
 
@@ -132,7 +132,7 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
   };
 }
 
-/** The handlers for other trackers' reports about daemons. */
+/** Returns the handlers for other trackers' reports about daemons. */
 function presenceHandlers(
   from: TrackerHello,
   requireMember: () => Member,

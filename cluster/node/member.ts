@@ -49,9 +49,9 @@ import { TreeWatches } from './server/watch-tree.ts';
 import type { Channels } from './transport/channels.ts';
 import type { ClusterKey } from './transport/tls.ts';
 
-/** A planned stop waits this long for another leader, and for answers under way. */
+/** How long a planned stop waits for a new leader and for pending replies. */
 const HAND_OVER_MS = 500;
-/** A report that takes longer than the next one is due is of no use. */
+/** The timeout of a report, which is useless once the next is due. */
 const REPORT_MS = LEASE_REPORT_MS;
 
 export interface MemberOptions {
@@ -65,15 +65,15 @@ export interface MemberOptions {
   /** This tracker has just founded the cluster as the first of it. */
   readonly isFirst: boolean;
   readonly retainEvents: number | null;
-  /** Anything unusual about this tracker, or null. */
+  /** Returns a status note on anything unusual about this tracker, or null. */
   readonly note: () => string | null;
   readonly onFatal: (error: unknown) => void;
   readonly onMembership: (membership: Membership) => void;
-  /** At the start, and once a change of the membership is committed. */
+  /** Called at start, and whenever a membership change is committed. */
   readonly onCommittedMembership: (membership: Membership) => void;
   /** Receives the events of each applied command. */
   readonly onEvents?: ((events: readonly StateEvent[]) => void) | undefined;
-  /** Further addresses of this tracker that daemons are told, given the gateway's address. */
+  /** Returns further addresses of this tracker to advertise to daemons, given the gateway's URL. */
   readonly otherAddresses?: ((gatewayUrl: string | null) => Address[]) | undefined;
   readonly server: ServerContext['server'];
 }
@@ -203,7 +203,7 @@ export class Member {
     this.#timer = setInterval(() => this.#everySecond(), LEASE_REPORT_MS);
   }
 
-  /** Before a planned stop. */
+  /** Transfers leadership and saves the state before a planned stop. */
   async sayGoodbye(): Promise<void> {
     await this.engine.handOver(HAND_OVER_MS);
     this.#options.store.storeCommit();
@@ -242,7 +242,10 @@ export class Member {
     this.engine.noteRoundTrip(channels.roundTripMs);
   }
 
-  /** A cluster has just formed and nobody leads: its first tracker need not wait out an election timeout. */
+  /**
+   * Starts the first election once all founders are connected, so that a new cluster does not wait for an election
+   * timeout.
+   */
   #campaignWhenConnected(): void {
     if (!this.#eager || this.engine.status().term > 0) return;
     const { voters } = this.engine.membership;
@@ -253,7 +256,7 @@ export class Member {
     this.engine.driver.campaign();
   }
 
-  /** A tracker with several addresses has a row for each. */
+  /** Returns the trackers' addresses for daemons. A tracker with several addresses has a row for each. */
   #members(): ReturnType<ServerContext['members']> {
     const { number, otherAddresses } = this.#options;
     const others = otherAddresses?.(this.engine.state.gateway.url).map((address) => ({ number, address })) ?? [];
@@ -308,7 +311,10 @@ export class Member {
     }
   }
 
-  /** Older trackers lack this call, and give peers only the address in the log. */
+  /**
+   * Sends the daemons' reachability to the other trackers. Older trackers lack this call, and give peers only the
+   * logged address.
+   */
   #reportReaches(): void {
     for (const reaches of this.reaches.takeReports(REACHES_PER_REPORT_MAX)) {
       for (const { rpc } of this.#options.channels.all) {
@@ -317,7 +323,10 @@ export class Member {
     }
   }
 
-  /** A daemon that this tracker never heard was last known to be online at the end of the log that it started with. After a restore that is long ago. */
+  /**
+   * Returns the sessions whose lease has expired, with when each was last seen. Without any heartbeat, that is the end
+   * of the log with which this tracker started, which after a restore is long ago.
+   */
   #expiredSessions(): Payloads['expire']['sessions'] {
     const { state } = this.engine;
     const nowMs = performance.now();

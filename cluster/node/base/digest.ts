@@ -1,4 +1,4 @@
-// SHA-256 for the pure folders, which know no crypto module.
+// SHA-256 for the pure directories, which cannot import a crypto module.
 import { hash } from 'node:crypto';
 
 export function sha256(bytes: Uint8Array): Uint8Array {

@@ -8,7 +8,7 @@ import type { RaftConfig } from '../../raft/types.ts';
 const KiB = 1024;
 const MiB = 1024 * KiB;
 
-/** The consensus clock. */
+/** The length of one Raft tick. */
 export const TICK_MS = 20;
 /**
  * The most ticks delivered after a pause (garbage collection, a stopped process), so that queued messages are handled
@@ -19,20 +19,29 @@ export const HEARTBEAT_TICKS = 3;
 /** Round trip between trackers, a busy event loop and an fsync included. */
 export const ROUND_TRIP_TICKS = 3;
 /**
- * 400 to 800 ms of silence. A killed tracker is noticed by its broken channels long before (some 100 ms), so this only matters for
- * machines that vanish or freeze. One that is only busy says so (BUSY_SIGNAL).
+ * The election timeout: 400 to 800 ms. Broken channels reveal a killed tracker much sooner (about 100 ms), so this
+ * matters only for machines that vanish or freeze. A tracker that is merely busy signals that (BUSY_SIGNAL).
  */
 export const ELECTION_TICKS = 20;
 
-/** A command with its manifests: the largest request, and for each step of a commit what its manifest says. */
+/**
+ * The largest entry, a command with its manifests: the largest request, plus a manifest summary for each step of a
+ * commit.
+ */
 export const ENTRY_BYTES_MAX = RPC_PAYLOAD_BYTES_MAX + BATCH_ITEMS_MAX * 160;
 export const APPEND_BYTES_MAX = 1 * MiB;
 export const INFLIGHT_MESSAGES_MAX = 64;
-/** Per follower: what it writes in one transaction at most. More would keep a slow disk from answering heartbeats in time. */
+/**
+ * Unacknowledged bytes per follower, and so its largest transaction. With more, a slow disk would delay heartbeat
+ * replies.
+ */
 export const INFLIGHT_BYTES_MAX = 4 * MiB;
-/** Manifests of 600 files of 64 MiB; beyond it commands wait at the tracker that their daemon is connected to. */
+/**
+ * Uncommitted bytes at the leader: the manifests of 600 files of 64 MiB. Further commands wait at their daemon's
+ * tracker.
+ */
 export const UNCOMMITTED_BYTES_MAX = 16 * MiB;
-/** Some 10,000 commands: a follower that is further behind is fed from the disk. */
+/** The entry cache, which holds about 10,000 commands. A follower that is further behind is served from disk. */
 export const ENTRY_CACHE_BYTES_MAX = 4 * MiB;
 export const PENDING_READS_MAX = 10_000;
 
@@ -55,22 +64,22 @@ export const SWEEP_TICKS = 4;
 /** One frame of forwarded commands. */
 export const FORWARD_BYTES_MAX = 4 * MiB;
 
-/** Commands that wait for an answer on one tracker; beyond it: OVERLOADED. */
+/** The most commands that await a reply on one tracker. Further commands get OVERLOADED. */
 export const PENDING_COMMANDS_MAX = 20_000;
-/** How long a command waits for a quorum when its caller did not say. */
+/** How long a command waits for a quorum, unless its caller sets a timeout. */
 export const COMMAND_MS_DEFAULT = 10_000;
 
 export interface RaftSnapshotSettings {
   /** Entries between two Raft snapshots of the state; fewer when they are large (checkpointer.ts). */
   readonly everyEntries: number;
-  /** Entries kept readable behind one, so that a follower that was away for a moment gets them instead of the Raft snapshot. */
+  /** Entries kept before a Raft snapshot, so that a follower that was briefly away does not need the snapshot. */
   readonly entriesKept: number;
 }
-/** Some 300 ms of replay at start. */
+/** The default snapshot interval, which means about 300 ms of replay at start. */
 export const SNAPSHOTS_DEFAULT: RaftSnapshotSettings = { everyEntries: 25_000, entriesKept: 10_000 };
-/** Between two chunks of a Raft snapshot being written: the loop is free for everyone else. */
+/** The pause between writing two chunks of a Raft snapshot, which keeps the event loop free. */
 export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
-/** For one call of a Raft snapshot transfer. It bounds how long a stalled receiver holds the stream. */
+/** The timeout of one call in a Raft snapshot transfer. It bounds how long a stalled receiver holds the stream. */
 export const SNAPSHOT_CALL_MS = 30_000;
 /**
  * The WAL of a state file that is being sent may grow to the larger of these. A network that keeps up with the log carries the file before
@@ -118,17 +127,17 @@ export const REPORTS_PER_USER = { burst: 30, perSecond: 1 / 60 } as const;
  * Connection reversal requests per user. Each file from a peer behind NAT needs one, and a keeper fetches thousands.
  */
 export const CALLS_PER_USER = { burst: 1_000, perSecond: 50 } as const;
-/** `mt doctor` asks to be dialled; somebody who fixes a firewall asks a few times in a row. */
+/** The rate limit on dial-back requests from `mt doctor`. Somebody who is fixing a firewall sends a few in a row. */
 export const DIAL_BACKS_PER_ADDRESS = { burst: 10, perSecond: 0.2 } as const;
 
 /** Re-dialling another tracker. */
 export const DIAL_BACKOFF_MS_MIN = 50;
 export const DIAL_BACKOFF_MS_MAX = 1_000;
-/** A tracker whose host vanished is noticed after this; a killed one at once. */
+/** Keepalive timing between trackers. A vanished host is noticed after `lostMs`, a killed process at once. */
 export const CHANNEL_KEEP_ALIVE = { probeMs: 500, lostMs: 2_000 } as const;
 /**
- * A tracker whose event loop stalls says so at this interval (transport/busy-signals.ts). After a longer stall, such as on a disk that
- * hangs, it counts as failed.
+ * A tracker whose event loop stalls sends a busy signal at this interval (transport/busy-signals.ts). After
+ * `stallMsMax`, as on a hanging disk, it counts as failed.
  */
 export const BUSY_SIGNAL = { everyMs: 3 * TICK_MS, stallMsMax: CHANNEL_KEEP_ALIVE.lostMs } as const;
 

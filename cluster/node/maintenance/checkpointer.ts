@@ -1,5 +1,6 @@
-// Decides when the state is saved, and when the log may begin later. The entries before that stay in the database as history, for audits.
-// Under rules 1 to 3 the log is not cut: a tracker of an earlier release can only take entries, or the Raft snapshot that is stored already.
+// Decides when to save the state and when to compact the Raft log. Compacted entries stay in the database as history,
+// for audits. Under rules 1 to 3 the log is not compacted, since a tracker of an earlier release accepts only entries
+// or the Raft snapshot that is already stored.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../persistence/raft-snapshot-forms.ts';
@@ -22,7 +23,7 @@ const LOG_BYTES_MIN = 4 * MIB;
 const LOG_BYTES_MAX = 64 * MIB;
 /** An image is stored at most once for this many of its bytes in entries, so its cost for each command does not grow with the state. */
 const IMAGE_BYTES_PER_ENTRY = 4_096;
-/** After a full disk. */
+/** The delay before retrying after a full disk. */
 const RETRY_MS = 10_000;
 
 export class Checkpointer {
@@ -32,7 +33,7 @@ export class Checkpointer {
   readonly #settings: RaftSnapshotSettings;
   readonly #retainEvents: number | null;
   readonly #neededAfter: () => number;
-  /** The bytes of entries since the last Raft snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
+  /** `Driver.appliedBytes` at the last Raft snapshot. */
   #bytesAtSnapshot: number;
   #logBytesMax = LOG_BYTES_MIN;
   /** When the state was last seen to be saved, and at which index. */
@@ -62,7 +63,7 @@ export class Checkpointer {
     this.#bytesAtSnapshot = -store.log.bytesBetween(store.snapshots.newest().meta.index, driver.state.index);
   }
 
-  /** Called at every tick. */
+  /** Saves the state or takes a Raft snapshot if one is due. Called at every tick. */
   poll(): void {
     if (this.#dueWork()) this.#driver.timeSliced(() => this.#dueWork()?.());
   }
@@ -88,7 +89,7 @@ export class Checkpointer {
     return isSaveDue ? () => this.#driver.saveState() : null;
   }
 
-  /** A Raft snapshot cuts at least one entry. */
+  /** Reports whether the followers allow compacting at least one entry, as every Raft snapshot does. */
   #mayCut(): boolean {
     return this.#neededAfter() >= this.#store.log.firstIndex();
   }
@@ -110,7 +111,7 @@ export class Checkpointer {
     return this.#driver.state.index - last >= Math.max(this.#retainEvents, size / IMAGE_BYTES_PER_ENTRY);
   }
 
-  /** In small steps, so that the event loop stays free. */
+  /** Stores a state image as a Raft snapshot, in small steps so that the event loop stays free. */
   async #storeImage(image: Image): Promise<void> {
     const store = this.#store;
     const { stateFile } = this.#driver;
@@ -135,7 +136,10 @@ export class Checkpointer {
     this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');
   }
 
-  /** A full disk only postpones a Raft snapshot, since the log is still there. Any other error is fatal. */
+  /**
+   * Runs `work`, and returns false if the disk is full. That only postpones a Raft snapshot, since the log is still
+   * there. Any other error is fatal.
+   */
   #unlessFull(work: () => void): boolean {
     try {
       work();

@@ -11,13 +11,13 @@ import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 5_000;
-/** The answers fetched, and the rows deleted, in one round. */
+/** The responses fetched in one round. */
 const ANSWERS_AT_ONCE = 20;
 /** The rows that one round searches for missing manifests. */
 const SEARCHED_AT_ONCE = 5_000;
 const DELETED_AT_ONCE = 2_000;
 const CHUNKS_DELETED_AT_ONCE = 64;
-/** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
+/** The pause in seconds after a response that was missing or did not fit the hash chain. */
 const BACKOFF_POLLS = 30;
 
 export class HistoryKeeper {
@@ -42,7 +42,7 @@ export class HistoryKeeper {
     store.snapshots.keepOldest = retainEvents !== null;
   }
 
-  /** The state was replaced by a Raft snapshot. */
+  /** Restarts the search for missing history after a Raft snapshot has replaced the state. */
   onSnapshotInstalled(): void {
     this.#gap = undefined;
     this.#attachedThrough = 0;
@@ -85,7 +85,10 @@ export class HistoryKeeper {
     }
   }
 
-  /** @returns false when nobody has the next row. */
+  /**
+   * Fetches the first rows of a gap from another tracker. Returns false if none has them, or they do not fit the hash
+   * chain.
+   */
   async #fetch(gap: Gap): Promise<boolean> {
     for (const { rpc, number } of this.#channels.all) {
       if (!rpc) continue;
@@ -111,7 +114,9 @@ export class HistoryKeeper {
     return false;
   }
 
-  /** The history comes without its manifests, and only with them can this log rebuild a damaged state. */
+  /**
+   * Fetches the manifests of backfilled history. It arrives without them, and needs them to rebuild a damaged state.
+   */
   async #attach(): Promise<void> {
     const { history, log } = this.#store;
     const from = this.#attachedThrough;
@@ -129,7 +134,7 @@ export class HistoryKeeper {
     else if (this.#attachedThrough === from) this.#attachedThrough = to;
   }
 
-  /** @returns the rows for which that tracker has none. */
+  /** Fetches and stores these rows' manifests from one tracker. @returns the rows for which that tracker has none. */
   async #fetchAttachments(rpc: ChannelConnection, rows: readonly Unattached[]): Promise<Unattached[]> {
     const left: Unattached[] = [];
     for (let at = 0; at < rows.length; ) {

@@ -7,7 +7,7 @@ import type { SnapshotMeta } from '../../raft/types.ts';
 import { FROZEN_WAL_BYTES_MIN, FROZEN_WAL_PER_STATE_BYTE } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 
-/** Chunks that may be unanswered, so that a distant receiver does not wait a round trip for each. */
+/** The most unacknowledged chunks, so that a distant receiver does not wait a round trip for each. */
 const CHUNKS_IN_FLIGHT = 8;
 
 type Source = Pick<Driver, 'freezeState' | 'stateFile'>;
@@ -22,14 +22,14 @@ export class Images {
     this.#walBytesMin = walBytesMin;
   }
 
-  /** The caller releases it. @throws MtError OVERLOADED */
+  /** Freezes the state file and returns its image, which the caller must release. @throws MtError OVERLOADED */
   take(): Image {
     const image = this.#driver.freezeState();
     if (image) return image;
     throw new MtError('OVERLOADED', 'a full disk, or a backup that is running, holds the state file up');
   }
 
-  /** One chunk. @throws MtError OVERLOADED once the WAL has reached its bound. */
+  /** Reads one chunk of an image. @throws MtError OVERLOADED once the WAL has reached its bound. */
   read(image: Image, offset: number): Buffer {
     const bytesMax = Math.max(this.#walBytesMin, FROZEN_WAL_PER_STATE_BYTE * image.size);
     if (this.#driver.stateFile.frozenWalSize <= bytesMax) return image.read(offset, IMAGE_CHUNK_BYTES);
@@ -40,13 +40,13 @@ export class Images {
   }
 }
 
-/** The offsets of a file's chunks, in groups that may be in flight together. */
+/** Yields the offsets of a file's chunks, in groups that may be in flight together. */
 export function* windowsOf(size: number): Generator<number[]> {
   const offsets = Array.from({ length: Math.ceil(size / IMAGE_CHUNK_BYTES) }, (_, at) => at * IMAGE_CHUNK_BYTES);
   for (let at = 0; at < offsets.length; at += CHUNKS_IN_FLIGHT) yield offsets.slice(at, at + CHUNKS_IN_FLIGHT);
 }
 
-/** As `Promise.all`, but it waits for every call. The first failure is the cause of the others. */
+/** Like `Promise.all`, but waits for every call, and throws the earliest call's error, which caused the others. */
 export async function inOrder<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   return (await Promise.allSettled(calls)).map((result) => {
     if (result.status === 'rejected') throw result.reason;

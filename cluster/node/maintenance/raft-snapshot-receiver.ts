@@ -25,14 +25,14 @@ import { SCRUB_ROWS_AT_ONCE } from './scrubber.ts';
 
 /** Manifests are fetched this many at a time and written in one transaction. */
 const MANIFESTS_AT_ONCE = 32;
-/** How long one `checkpoint_end` verifies before it answers. */
+/** How long one `checkpoint_end` verifies before it responds. */
 const VERIFY_MS = 1_000;
 
 interface Receiving {
   readonly index: number;
   /** The chunks or bytes so far. */
   received: number;
-  /** Of a released snapshot. */
+  /** Set for a snapshot in the format of rules 1 to 3. */
   readonly header?: RaftSnapshotHeader;
   readonly checkpoint?: CheckpointHeader;
   fd?: number | undefined;
@@ -48,7 +48,7 @@ export class RaftSnapshotReceiver {
   #receiving: Receiving | null = null;
   /** The index of the last snapshot that did not fit on the disk; 0 if all did. */
   #missedIndex = 0;
-  /** When the sender was last heard. One that has died leaves its transfer unfinished. */
+  /** When the sender last made a call. A sender that dies leaves its transfer unfinished. */
   #usedAtMs = 0;
 
   constructor(store: Store, channels: Channels, log: Logger, driver: Driver) {
@@ -58,7 +58,7 @@ export class RaftSnapshotReceiver {
     this.#driver = driver;
   }
 
-  /** A snapshot that this tracker needs does not fit on its disk: it stays behind until there is room. */
+  /** Whether a needed snapshot did not fit on the disk. The tracker stays behind until space is freed. */
   get hasNoRoom(): boolean {
     return this.#driver.appliedIndex < this.#missedIndex;
   }
@@ -84,7 +84,11 @@ export class RaftSnapshotReceiver {
     });
   }
 
-  /** A damaged leader must not pass its damage on. @returns null while more is to be verified. @throws MtError INTEGRITY */
+  /**
+   * Verifies a received checkpoint, so that a leader cannot pass on its corruption.
+   * @returns null while more remains to be verified.
+   * @throws MtError INTEGRITY
+   */
   endCheckpoint(index: number): Promise<ReceivedRaftSnapshot | null> {
     const receiving = this.#require(index, this.#receiving?.checkpoint?.size ?? -1);
     return this.#guarded(receiving, async () => {
@@ -117,18 +121,21 @@ export class RaftSnapshotReceiver {
     const { snapshots } = this.#store;
     receiving.received++;
     return this.#guarded(receiving, () => {
-      // The one that is served now may be the very same: its chunks are in place already.
+      // The stored snapshot may be the same one, whose chunks are already in place.
       if (index !== snapshots.newest().meta.index)
         this.#store.transaction(() => snapshots.putChunk(index, position, data));
     });
   }
 
-  /** @throws MtError INTEGRITY when it is not what the header says, or a manifest cannot be had. */
+  /**
+   * Converts a received snapshot of rules 1 to 3 into a state file.
+   * @throws MtError INTEGRITY if it does not match its header, or a manifest is unavailable.
+   */
   endReleased(index: number, from: NodeId): Promise<ReceivedRaftSnapshot> {
     const receiving = this.#require(index, this.#receiving?.header?.chunk_count ?? -1);
     const { meta, chain, chunk_count: chunkCount, size, hash } = receiving.header!;
     const snapshot = { meta, chain, chunkCount, size, hash };
-    receiving.received = -2; // no call of the sender's fits any more
+    receiving.received = -2; // rejects any further call of the sender
     return this.#guarded(receiving, async () => {
       for (const chunk of this.#store.snapshots.chunks(snapshot)) {
         await this.#fetchManifests(manifestsIn(chunk), from);
@@ -150,7 +157,7 @@ export class RaftSnapshotReceiver {
     if (this.#receiving?.checkpoint === checkpoint) this.stop();
   }
 
-  /** Discards an unfinished one. */
+  /** Discards any unfinished transfer. */
   stop(): void {
     const receiving = this.#receiving;
     if (receiving === null) return;
@@ -201,7 +208,10 @@ export class RaftSnapshotReceiver {
     }
   }
 
-  /** A failure ends the transfer, and the leader retries. Neither a full disk nor damage in what was received is fatal. */
+  /**
+   * Runs one step of a transfer. A failure aborts the transfer, and the leader retries. Neither a full disk nor corrupt
+   * received data is fatal.
+   */
   async #guarded<T>(receiving: Receiving, work: () => T | Promise<T>): Promise<T> {
     this.#usedAtMs = performance.now();
     try {

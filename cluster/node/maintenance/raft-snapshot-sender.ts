@@ -18,20 +18,20 @@ import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 import { headerOf, type Images, inOrder, windowsOf, wireMeta } from './images.ts';
 
-/** Between two tries with one receiver: doubled each time, since a disk may be full for days. */
+/** The backoff between attempts for one receiver. It doubles each time, since a disk may be full for days. */
 const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 60_000;
 
 interface Tries {
   count: number;
   lastAtMs: number;
-  /** Why the last one failed: logged once. */
+  /** Why the last attempt failed, so that each reason is logged once. */
   problem: string | null;
-  /** Of the checkpoint that is on its way or has arrived. */
+  /** The index of the checkpoint that is in transit or has arrived. */
   index: Index | null;
 }
 
-/** One stream a receiver; a new one replaces the old. */
+/** Sends Raft snapshots, with one stream per receiver. A new stream replaces the old. */
 export class RaftSnapshotSender {
   readonly #store: Store;
   readonly #channels: Channels;
@@ -53,8 +53,8 @@ export class RaftSnapshotSender {
   }
 
   /**
-   * Streams to `message.to`, after a pause when that was tried before; `done` is not called for a stream that was replaced.
-   * The consensus core asks again at once for a member that did not take the last one.
+   * Streams a snapshot to `message.to`. Repeated attempts back off here, since the consensus core retries at once.
+   * `done` is not called for a stream that was replaced.
    */
   async send(message: InstallSnapshot, done: (index: number, ok: boolean) => void): Promise<void> {
     const own = Symbol();
@@ -105,8 +105,8 @@ export class RaftSnapshotSender {
   }
 
   /**
-   * The lowest index after which a connected follower still needs the log. If the leader cut it, a follower behind a slow network would get
-   * one checkpoint after another, and never catch up.
+   * Returns the lowest index after which a connected follower still needs the log. If the leader compacted past it, a
+   * follower on a slow network would get one checkpoint after another, and never catch up.
    */
   neededAfter(): Index {
     const { peers, firstIndex } = this.#driver.status();
@@ -136,7 +136,10 @@ export class RaftSnapshotSender {
     return tries;
   }
 
-  /** The receiver sees a wrong chunk before the hash of all can show it here. An older snapshot may have been removed meanwhile. */
+  /**
+   * Checks the stored snapshot after a failed transfer, since the receiver notices a corrupt chunk before the overall
+   * hash shows it here. Skips an older snapshot, which may have been removed.
+   */
   #verify(snapshot: RaftSnapshot): void {
     if (this.#store.snapshots.newest() !== snapshot) return;
     try {
@@ -167,7 +170,10 @@ export class RaftSnapshotSender {
     if (isCurrent()) await rpc.call('snapshot_end', { index, term }, { timeoutMs: SNAPSHOT_CALL_MS });
   }
 
-  /** It releases the image after the last byte, so that the WAL does not grow while the receiver verifies. */
+  /**
+   * Streams a state image, and releases it after the last byte, so that the WAL does not grow while the receiver
+   * verifies.
+   */
   async #streamImage(rpc: ChannelConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
     const { index } = image.meta;
     const options = { timeoutMs: SNAPSHOT_CALL_MS };

@@ -4,7 +4,7 @@ import type { StateFile } from '../../persistence/state-file.ts';
 import { Scrub } from '../../state/scrub.ts';
 import type { Driver } from '../replication/driver.ts';
 
-/** About 4 ms in every 100, or 5,000 rows a second: 12 minutes for a million files. */
+/** Rows per step. That is about 4 ms in every 100, or 5,000 rows a second: 12 minutes for a million files. */
 export const SCRUB_ROWS_AT_ONCE = 500;
 const PAUSE_MS = 100;
 const BETWEEN_PASSES_MS = 24 * 3_600_000;
@@ -40,7 +40,7 @@ export class Scrubber {
     }, ms).unref();
   }
 
-  /** @returns false once the pass is complete. */
+  /** Scrubs the next rows. Returns false once the pass is complete. */
   #step(): boolean {
     const { state, stateFile } = this.#driver;
     if (this.#pass?.state !== state) {

@@ -1,7 +1,7 @@
-// Compares the states of the trackers while they work. Every tracker remembers the hash of its state at certain
-// entries, and once a second the leader asks all voters for the same one. A tracker that differs from the majority,
-// even the leader, cannot trust its state: it sets the state aside and builds it again. This finds bad memory,
-// and an `apply` that is not deterministic, before a second tracker is affected.
+// Compares the trackers' states at run time. Every tracker keeps its state hash at certain entries, and once a second
+// the leader queries all voters for the same index. A tracker that differs from the majority, even the leader, moves
+// its state aside and rebuilds it. This detects bad memory and a non-deterministic `apply` before a second tracker is
+// affected.
 
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
@@ -14,9 +14,9 @@ import { sha256 } from '../base/digest.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { Channels } from '../transport/channels.ts';
 
-/** A hash takes some 2 µs. */
+/** Entries between two state hashes. A hash takes about 2 µs. */
 const EVERY_ENTRIES = 16;
-/** The number of hashes kept. The leader asks about one that is a second old. */
+/** The number of hashes kept. The leader queries a hash that is a second old. */
 const KEPT = 4_096;
 const ASK_MS = 1_000;
 
@@ -24,13 +24,13 @@ export interface StateCheckOptions {
   readonly engine: RaftEngine;
   readonly channels: Channels;
   readonly log: Logger;
-  /** This tracker's state is not that of the majority. */
+  /** Called when this tracker's state differs from the majority's. */
   readonly onDiverged: (error: StateDamageError) => void;
 }
 
 export class StateCheck {
   readonly #options: StateCheckOptions;
-  /** Copied, because slices of Node's buffer pool would keep their whole blocks alive, about 80 MiB in all. */
+  /** State hashes by index. They are copies, because slices of Node's buffer pool would retain about 80 MiB in all. */
   readonly #hashes = new LRUCache<number, Uint8Array>({ max: KEPT });
   #newest = 0;
   /** The newest index of the previous round, which the others have reached by now. */
@@ -46,19 +46,19 @@ export class StateCheck {
     });
   }
 
-  /** Null if it is unknown: not applied yet, too old, or before a Raft snapshot. */
+  /** Returns the state hash at an index, or null if it is not applied yet, too old, or before a Raft snapshot. */
   hashAt(index: number): Uint8Array | null {
     return this.#hashes.get(index) ?? null;
   }
 
-  /** Most voters had this hash. */
+  /** Compares the majority's hash with this tracker's, and reports a divergence. */
   onMajority(index: number, hash: Uint8Array): void {
     const own = this.hashAt(index);
     if (own === null || Buffer.compare(own, hash) === 0) return;
     this.#options.onDiverged(new StateDamageError(`the state at ${index} is not the one of most trackers`));
   }
 
-  /** Called once a second. */
+  /** Compares the voters' hashes if this tracker leads. Called once a second. */
   async poll(): Promise<void> {
     const due = this.#due;
     this.#due = this.#newest;
@@ -71,14 +71,17 @@ export class StateCheck {
     }
   }
 
-  /** Under rules 1 to 3, a tracker of an earlier release may be a member. Its hash has another form. */
+  /** Records the state hash. Skipped under rules 1 to 3, where a member of an earlier release may hash differently. */
   #remember(index: number): void {
     if (hasOldRules(this.#options.engine.state)) return;
     this.#newest = index;
     this.#hashes.set(index, Uint8Array.from(stateHash(this.#options.engine.state, sha256)));
   }
 
-  /** @returns false: a voter that is connected did not answer in time, and is asked again. */
+  /**
+   * Compares the voters' hashes at an index. Returns false if a connected voter timed out, so that the comparison is
+   * repeated.
+   */
   async #compare(index: number): Promise<boolean> {
     const { engine, log } = this.#options;
     const { voters } = engine.membership;
@@ -107,7 +110,7 @@ export class StateCheck {
     return isWhole;
   }
 
-  /** Tells a diverged tracker the majority's hash. It closes its connections at once. */
+  /** Sends the majority's hash to a diverged tracker, which then closes its connections at once. */
   async #tell(node: NodeId, index: number, hash: Uint8Array): Promise<void> {
     const { channels, log } = this.#options;
     try {
@@ -117,7 +120,9 @@ export class StateCheck {
     }
   }
 
-  /** null: it does not know, or is not connected; undefined: no answer. */
+  /**
+   * Returns a node's hash in hex: null if the node does not know it or is not connected, undefined if the call failed.
+   */
   async #ask(node: NodeId, index: number): Promise<string | null | undefined> {
     const { engine, channels, log } = this.#options;
     if (node === engine.id) return hex(this.hashAt(index));

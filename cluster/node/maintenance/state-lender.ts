@@ -9,14 +9,14 @@ import { headerOf, type Images } from './images.ts';
 
 export class StateLender {
   readonly #images: Images;
-  /** `idle` ends a loan whose borrower has stopped reading. */
+  /** The open transfers. `idle` cancels a transfer whose reader has stopped. */
   readonly #loans = new Map<NodeId, { readonly image: Image; readonly idle: NodeJS.Timeout }>();
 
   constructor(images: Images) {
     this.#images = images;
   }
 
-  /** It ends an earlier loan to that tracker. @throws MtError OVERLOADED */
+  /** Freezes the state for another tracker to read, replacing any earlier transfer to it. @throws MtError OVERLOADED */
   lend(to: NodeId): CheckpointHeader {
     this.#end(to);
     const image = this.#images.take();

@@ -1,5 +1,5 @@
-// Carries out the actions of an administrator: changing the trackers of the cluster, and choosing the leader. The leader does the work;
-// any other tracker passes the action on to it.
+// Carries out the cluster admin's actions: adding and removing trackers, and transferring leadership. Any other tracker
+// forwards them to the leader.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AdminAction, AdminResult } from '../../../codec/cluster/admin-api.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -13,7 +13,7 @@ import type { Channels } from '../transport/channels.ts';
 /** How long to wait for an earlier change or a new leader's first commit. Both take milliseconds. */
 const WAIT_MS_MAX = 5_000;
 const AGAIN_MS = 20;
-/** An election is over by then. */
+/** The longest that an election takes. */
 const ELECTION_MS_MAX = 2_000;
 const TRANSIENT: ReadonlySet<RefusalReason> = new Set([
   'change_in_flight',
@@ -31,7 +31,10 @@ export class Administrator {
     this.#channels = channels;
   }
 
-  /** Here or on the leader. @throws MtError saying why not; NO_QUORUM when nobody leads. */
+  /**
+   * Runs an action here or forwards it to the leader.
+   * @throws MtError with the refusal; NO_QUORUM if there is no leader.
+   */
   async act(action: AdminAction): Promise<AdminResult> {
     const deadlineMs = performance.now() + ELECTION_MS_MAX;
     for (;;) {
@@ -56,7 +59,9 @@ export class Administrator {
     }
   }
 
-  /** The same address again gets the same number: the first answer may have been lost. */
+  /**
+   * Reserves a number for a new tracker. Idempotent for the same address, since the first response may have been lost.
+   */
   async #add(address: Address): Promise<AdminResult> {
     const shown = formatAddress(address);
     const there = currentMembers(this.#engine.membership).find((entry) => formatAddress(entry) === shown);
@@ -100,7 +105,7 @@ export class Administrator {
     );
   }
 
-  /** null: none within `maxMs`. */
+  /** Waits for another tracker to lead, and returns its number, or null after `maxMs`. */
   async #nextLeader(maxMs: number): Promise<number | null> {
     const deadlineMs = performance.now() + maxMs;
     while (performance.now() < deadlineMs) {

@@ -1,10 +1,11 @@
-// Answers tracker_status: asks every tracker for its state, and says which of them do not answer. It works without a quorum.
+// Serves tracker_status: queries every tracker for its status, and reports those that do not respond. It works without
+// a quorum.
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Engine, EngineStatus } from '../replication/engine.ts';
 import type { Channels } from '../transport/channels.ts';
 
-/** A running tracker answers in a few ms. */
+/** The timeout of a query. A running tracker responds in a few ms. */
 const ASK_MS = 500;
 const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
 
@@ -29,7 +30,7 @@ export async function clusterStatus(own: StatusRow, engine: Engine, channels: Ch
   };
 }
 
-/** This tracker's own row. @param note anything unusual about it. */
+/** Returns this tracker's status row. @param note anything unusual about it. */
 export function ownRow(number: number, engine: Engine, note: string | null): StatusRow {
   const { role, term, lastIndex, commitIndex, appliedIndex, members } = engine.status();
   const own = members.find((member) => member.number === number);
@@ -45,7 +46,7 @@ export function ownRow(number: number, engine: Engine, note: string | null): Sta
   };
 }
 
-/** The status row of a tracker that has not joined a cluster yet. */
+/** Returns the status row of a tracker that has not joined a cluster yet. */
 export function waitingRow(number: number, note: string): StatusRow {
   return { number, address: '', role: 'learner', ...UNKNOWN, note };
 }
@@ -56,14 +57,14 @@ export interface OtherClock {
   readonly ahead_ms: number;
 }
 
-/** The clocks of the trackers that answer. */
+/** Returns the clock offsets of the trackers that respond. */
 export async function otherClocks(own: number, engine: Engine, channels: Channels): Promise<OtherClock[]> {
   const others = engine.status().members.filter(({ number, standing }) => number !== own && standing !== 'removed');
   const clocks = await Promise.all(others.map(({ number }) => clockOf(number, channels)));
   return clocks.filter((clock) => clock !== null);
 }
 
-/** The answer also measures the round trip. */
+/** Returns one tracker's clock offset, or null, and records the round trip. */
 export async function clockOf(number: number, channels: Channels): Promise<OtherClock | null> {
   const channel = channels.byNumber(number);
   if (!channel?.rpc) return null;

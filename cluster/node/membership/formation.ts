@@ -1,6 +1,6 @@
-// Forms a cluster, once. This code is active only while the tracker has no cluster. The first tracker of the file decides: when all
-// others are up and say that they are new, it asks each to confirm the founders, founds the cluster, and tells them. Only this tracker
-// decides, so there cannot be two foundings, and until then there is no data to lose.
+// Forms a cluster, once. It is active only while the tracker has no cluster. When all trackers are up and report that
+// they are new, the first tracker of the file has each confirm the founders, founds the cluster, and notifies them.
+// Only that tracker decides, so there cannot be two foundings, and until then there is no data to lose.
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
 import type { Founder } from '../../../codec/cluster/tracker-channel.ts';
@@ -39,7 +39,7 @@ export class Formation {
     setImmediate(() => void this.#poll());
   }
 
-  /** What this tracker waits for, in words. */
+  /** A message that describes what this tracker is waiting for. */
   get waitingFor(): string {
     return this.#said;
   }
@@ -135,7 +135,7 @@ export class Formation {
   }
 }
 
-/** The same founders make the same cluster; their incarnations are random, so no two clusters share an id. */
+/** Derives the cluster id from the founders. Their incarnations are random, so no two clusters share an id. */
 function clusterIdOf(founders: readonly Founder[]): string {
   const ordered = [...founders].sort((a, b) => a.number - b.number);
   return createHash('sha256').update(encodeCbor(ordered)).digest('hex').slice(0, 32);

@@ -4,9 +4,9 @@ import { elapsedAfter } from '../../state/lookups.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { MedianClock } from './median-clock.ts';
 
-/** Less than the largest step that the log's clock accepts. */
+/** The longest time without a log entry. It is less than the largest step that the log's clock accepts. */
 const QUIET_MS_MAX = 30 * 60_000;
-/** More than a leader's wall clock and monotonic clock drift apart in that time. */
+/** The threshold for a wall-clock jump. It exceeds the normal drift from the monotonic clock within QUIET_MS_MAX. */
 const JUMP_MS_MAX = 10_000;
 
 type Engine = Pick<RaftEngine, 'state' | 'watch' | 'isStalled'>;
@@ -24,7 +24,7 @@ export class LogClock {
     });
   }
 
-  /** As `State.elapsed`. */
+  /** The current time on the scale of `State.elapsed`. */
   get elapsedMs(): number {
     const { state, isStalled } = this.#engine;
     if (!isStalled) return elapsedAfter(state, this.#quietMs);
@@ -43,7 +43,7 @@ export class LogClock {
     return this.#quietMs > QUIET_MS_MAX || Math.abs(jumpMs) > JUMP_MS_MAX;
   }
 
-  /** Since the last command was applied here. */
+  /** The time since the last command was applied here. */
   get #quietMs(): number {
     return performance.now() - this.#appliedAtMs;
   }

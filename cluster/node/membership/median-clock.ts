@@ -1,5 +1,5 @@
-// The trackers' common time. Tickets are signed, and times are shown, by the median of the trackers' clocks. A tracker whose own clock is far
-// from it says so in tracker_status.
+// The trackers' common time: the median of their clocks, used for signing tickets and for display. A tracker whose own
+// clock is far from it reports that in tracker_status.
 import type { OtherClock } from './cluster-status.ts';
 
 /** Tickets allow for a minute. A clock that is off by half of that is reported. */
@@ -17,19 +17,19 @@ export class MedianClock {
     this.#askOthers = askOthers;
   }
 
-  /** Unix ms by the median clock, or by the local one if they agree. */
+  /** Returns Unix ms by the median clock, or by the local clock if they agree. */
   nowMs(): number {
     return Math.abs(this.#aheadMs) < AGREES_MS ? Date.now() : Date.now() - this.#aheadMs;
   }
 
-  /** Null while this clock agrees with most others. */
+  /** A warning for tracker_status if this clock is off; otherwise null. */
   get note(): string | null {
     const offMs = Math.abs(this.#aheadMs);
     if (offMs < OFF_MS_MAX) return null;
     return `its clock is ${inWords(offMs)} ${this.#aheadMs > 0 ? 'ahead of' : 'behind'} the other trackers: set it right`;
   }
 
-  /** Called once a second. */
+  /** Measures the other clocks every POLL_MS. Called once a second. */
   async poll(): Promise<void> {
     if (performance.now() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = performance.now();
@@ -38,8 +38,8 @@ export class MedianClock {
 }
 
 /**
- * How far this clock is ahead of the median of all clocks, its own included. With an even number, the median is the
- * earlier of the middle two, so that all trackers choose the same.
+ * Returns how far this clock is ahead of the median of all clocks, its own included. Of an even number, the median is
+ * the earlier of the middle two, so that all trackers choose the same.
  */
 export function aheadOfMedian(others: readonly number[]): number {
   const all = [0, ...others].sort((a, b) => a - b);

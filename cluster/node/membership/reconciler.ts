@@ -57,7 +57,10 @@ export class Reconciler {
     }
   }
 
-  /** @returns whether something changed. The rest follows in the next round. */
+  /**
+   * Takes one reconciliation step for a tracker, and returns whether anything changed. The rest follows in the next
+   * round.
+   */
   async #reconcileMember(channel: Channel): Promise<boolean> {
     if (await this.#tellFounder(channel)) return false;
     if (!this.#options.engine.isLeader || (await this.#tellRemoved(channel))) return false;
@@ -87,14 +90,14 @@ export class Reconciler {
   async #tellRemoved({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
-    // A removed tracker stops permanently, so it is told only once the removal is applied.
+    // A removed tracker stops permanently, so notify it only once the removal is applied.
     const entry = rosterOf(engine.driver.appliedMembership).find((other) => other.number === number);
     if (entry?.standing !== 'removed') return false;
     await rpc.call('removed', { cluster_id: clusterId }, { timeoutMs: CALL_MS });
     return true;
   }
 
-  /** The next step towards having this incarnation of the tracker, and no other, as a voter. */
+  /** Takes the next step towards making this incarnation, and no other, the tracker's voter. */
   async #takeIn({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
@@ -129,7 +132,7 @@ export class Reconciler {
     if (this.#leaderlessPolls === 0) this.#said = '';
     if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
     const { voters, info } = engine.membership;
-    if (voters.length === 0) return; // a learner that has not heard of any yet
+    if (voters.length === 0) return; // a learner that has not received the membership yet
     const missing = voters.filter((node) => node !== engine.id && !channels.byNode(node)?.hello);
     if (2 * (voters.length - missing.length) > voters.length) return;
     const inWords = missing.map((node) => {

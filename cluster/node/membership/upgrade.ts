@@ -1,7 +1,6 @@
-// Rolling upgrades: old and new trackers work side by side, so the log may hold only commands that all of them know. The leader asks
-// every member which rules it knows, and logs an `upgrade` when all know newer ones. Until then, newer commands are refused
-// (server/commands.ts, requireRules). The leader also waits for members that do not answer, because they may come back with the older
-// program.
+// Rolling upgrades. Old and new trackers run side by side, so the log may hold only commands that all of them know. The
+// leader queries every member for its log rules, and logs an `upgrade` once all support newer ones. Until then, newer
+// commands are refused. The leader also waits for unreachable members, which may return with the older program.
 import type { Logger } from 'pino';
 import { nullOn, toMtError } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
@@ -23,7 +22,7 @@ export class Upgrade {
     this.#log = log;
   }
 
-  /** Called now and then; does nothing on a tracker that does not lead, or when the newest rules are in force. */
+  /** Logs an `upgrade` if this tracker leads and all members support newer rules. Called periodically. */
   async poll(): Promise<void> {
     if (this.#busy || !this.#engine.isLeader || this.#engine.state.version >= RULES_VERSION) return;
     this.#busy = true;
@@ -43,7 +42,7 @@ export class Upgrade {
     }
   }
 
-  /** @throws MtError while it cannot be asked. */
+  /** Returns the newest rules that a node supports, or 0 if it is not connected. @throws MtError if the call fails. */
   async #rulesOf(node: string): Promise<number> {
     const rpc = this.#channels.byNode(node)?.rpc;
     if (!rpc) return 0;

@@ -10,7 +10,7 @@ import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Channels } from '../transport/channels.ts';
 
-/** Another tracker answers in milliseconds. After this, the call proceeds without it. */
+/** The timeout for forwarding to another tracker, which normally responds in milliseconds. */
 const PASS_MS_MAX = 2_000;
 /** How long to wait for the other trackers once one has reached the daemon. */
 const OTHERS_MS_MAX = 300;
@@ -50,7 +50,7 @@ export class Calls {
     };
   }
 
-  /** Whether this daemon is connected here through the tunnel. */
+  /** Reports whether this daemon is connected here through the tunnel. */
   isTunnelled(fingerprint: string): boolean {
     const listener = this.#listeners.get(fingerprint);
     return listener !== undefined && isTunnelled(listener);
@@ -106,9 +106,9 @@ for (const [net, bits] of [
 INNER.addSubnet('fc00::', 7, 'ipv6');
 
 /**
- * Whether the called daemon may dial this host: the caller's observed address, or a private one if both daemons are
- * behind the same router.
- * @param host of an address that the caller claims.
+ * Reports whether the called daemon may dial this host: the caller's observed address, or a private address if both
+ * daemons are behind the same router.
+ * @param host from an address that the caller claims.
  */
 function mayBeDialled(host: string, caller: Address, called: Address): boolean {
   if (host === caller.host) return true;

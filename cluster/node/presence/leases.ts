@@ -1,6 +1,7 @@
-// Knows which daemons are online. This is not in the log: each daemon has a lease, which its heartbeats extend, and the trackers tell
-// each other about them. When a lease runs out, the leader logs that the daemon is offline. A new leader starts all leases again.
-// A lease's length follows from the pace that its daemon was told. Heartbeats also tell how far downloads are.
+// Tracks which daemons are online, outside the log. Each daemon has a lease that its heartbeats renew, and the trackers
+// report renewals to each other. When a lease expires, the leader logs that the daemon is offline. A new leader
+// restarts all leases. A lease's length follows from the heartbeat pace assigned to its daemon. Heartbeats also carry
+// download progress.
 import { rowsOfName } from '../../../codec/ids.ts';
 import { LEASE_MS } from '../../../codec/limits.ts';
 import { leaseMsAt, paceFor } from '../../../codec/tracker/pace.ts';
@@ -15,7 +16,7 @@ export type DownloadProgress = readonly [session: string, group: string, file: s
 export interface HeartbeatDetails<Row> {
   readonly progress: readonly Row[];
   readonly shortfalls: readonly Row[];
-  /** 1 if absent. */
+  /** The daemon's heartbeat pace; 1 if absent. */
   readonly pace?: number;
 }
 export interface Report extends HeartbeatDetails<DownloadProgress> {
@@ -40,12 +41,12 @@ interface FileParams {
 type Pieces = Map<string, Map<string, number>>;
 
 export class Leases {
-  /** What a daemon that knows of paces is told. */
+  /** The heartbeat pace assigned to daemons that support pacing. */
   pace = 1;
   readonly #heard = new Map<string, Heard>();
-  /** Replaced by each heartbeat, so an entry ends with its download. */
+  /** Download progress. Each heartbeat replaces it, so an entry disappears with its download. */
   readonly #progress: Pieces = new Map();
-  /** Likewise: an entry ends when the share is complete again. */
+  /** The servable pieces of damaged shares. An entry disappears when its share is complete again. */
   readonly #shortfalls: Pieces = new Map();
   readonly #onAvailability: (session: string, group: string, file: string) => void;
   /** The leases renewed here since the last report. */
@@ -64,7 +65,7 @@ export class Leases {
     this.pace = paceFor(count);
   }
 
-  /** Records a heartbeat from a daemon of this tracker. @param pace what that daemon is told. */
+  /** Records a heartbeat from a daemon of this tracker. @param pace the pace assigned to that daemon. */
   heartbeat(
     session: string,
     epoch: number,
@@ -80,7 +81,9 @@ export class Leases {
     this.#setShortfalls(session, byFile(told.shortfalls));
   }
 
-  /** The daemon has just read the whole file, so its shortfall for an earlier content no longer applies. */
+  /**
+   * Clears a share's missing pieces after the daemon has read the whole file, since they concerned an earlier content.
+   */
   noteWhole(session: string, group: string, file: string): void {
     const files = this.#shortfalls.get(session);
     if (!files?.has(keyOf(group, file))) return;
@@ -102,7 +105,7 @@ export class Leases {
   }
 
   /**
-   * The reports for the other trackers, split to fit a message.
+   * Returns and clears the pending reports for the other trackers, split to fit in a message.
    * @param leasesMax, rowsMax the limits of one part. The rows of one session are never split.
    */
   takeReports(leasesMax: number, rowsMax: number): Report[] {
@@ -130,23 +133,23 @@ export class Leases {
     return reports;
   }
 
-  /** Verified pieces of a daemon that has the file in part. */
+  /** Returns the verified pieces of a daemon's partial copy. */
   piecesOf(session: string, group: string, file: string): number {
     return this.#progress.get(session)?.get(keyOf(group, file)) ?? 0;
   }
 
-  /** Whether no online daemon reports a shortfall. */
+  /** Whether no online daemon reports missing pieces. */
   get areSharesWhole(): boolean {
     return this.#shortfalls.size === 0;
   }
 
-  /** The names of a group's files with a shortfall. */
+  /** Returns the names of a group's files for which some daemon reports missing pieces. */
   readonly damagedIn = (group: string): string[] =>
     [...this.#shortfalls.values()].flatMap((files) =>
       [...files.keys()].map(partsOf).flatMap(([id, name]) => (id === group ? name : [])),
     );
 
-  /** The servable pieces of a daemon's share; null if all. See `MissingPiecesOf` in the queries. */
+  /** Returns the servable pieces of a daemon's share, or null for all. See `MissingPiecesOf` in the queries. */
   readonly missingPiecesOf = (session: string, group: string, file: string): number | null => {
     return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;
   };
@@ -155,7 +158,7 @@ export class Leases {
     this.#leaderSinceMs = nowMs;
   }
 
-  /** The online sessions whose lease has expired, as many as fit one command. */
+  /** Returns the online sessions whose lease has expired, as many as fit in one command. */
   expired(online: Iterable<{ session: string; epoch: number }>, nowMs: number): { session: string; epoch: number }[] {
     const expired: { session: string; epoch: number }[] = [];
     if (nowMs - this.#leaderSinceMs < LEASE_MS) return expired;
@@ -163,7 +166,8 @@ export class Leases {
     for (const { session, epoch } of online) {
       alive.add(session);
       const heard = this.#heard.get(session);
-      // Just logged in or resumed: its lease begins when it is first seen here. Another tracker may have told it the cluster's pace.
+      // A session that just logged in or resumed starts its lease now. Another tracker may have assigned it the
+      // cluster's pace.
       if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs, heard?.pace ?? this.pace, true);
       else if (this.#isOver(heard, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
     }
@@ -171,7 +175,7 @@ export class Leases {
     return expired;
   }
 
-  /** The time since the session's last heartbeat; null if this tracker knows of none. */
+  /** Returns the time since the session's last heartbeat, or null if this tracker knows of none. */
   silentMs(session: string, nowMs: number): number | null {
     const heard = this.#heard.get(session);
     return heard && !heard.isAssumed ? nowMs - heard.atMs : null;
@@ -227,7 +231,7 @@ function rowsOf(session: string, pieces: Pieces): DownloadProgress[] {
   return [...(pieces.get(session) ?? [])].map(([key, count]) => [session, ...partsOf(key), count]);
 }
 
-/** Neither a group id nor a file name has a slash. */
+/** Returns a unique key for a file. Neither a group id nor a flat file name has a slash. */
 function keyOf(group: string, file: string): string {
   return `${group}/${file}`;
 }

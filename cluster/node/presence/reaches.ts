@@ -28,12 +28,12 @@ export class Reaches {
     this.#onChange = onChange;
   }
 
-  /** Null: not known, or a daemon of an earlier version. */
+  /** Returns how a session's daemon can be reached; null if unknown or the daemon is of an earlier release. */
   of(session: string): Reach | null {
     return this.#known.get(session)?.reach ?? null;
   }
 
-  /** From a heartbeat here. */
+  /** Records the addresses in a heartbeat to this tracker. */
   heartbeat(session: string, reach: Reach, nowMs: number): void {
     const known = this.#note(session, reach, nowMs);
     if (nowMs - known.passedOnAtMs < REFRESH_MS) return;
@@ -46,7 +46,7 @@ export class Reaches {
     for (const [session, reach] of rows) this.#note(session, reach, nowMs);
   }
 
-  /** The reports for the other trackers, split to fit a message. */
+  /** Returns and clears the pending reports for the other trackers, split to fit in a message. */
   takeReports(rowsMax: number): ReachRow[][] {
     const rows = [...this.#unreported].flatMap((session): ReachRow[] => {
       const reach = this.of(session);

@@ -5,7 +5,7 @@ import { PASS_TTL_MS, type Pass, signPass } from '../../../codec/auth/relay.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import type { Meeting } from '../../../codec/tracker/reach.ts';
 
-/** A relay offers itself every few seconds. */
+/** The interval at which a relay renews its registration. */
 export const OFFER_MS = 3_000;
 const LEASE_MS = 4 * OFFER_MS;
 
@@ -18,7 +18,7 @@ export class Relays {
     this.#offered.set(offer.tracker ?? formatAddress(offer.address), { offer, atMs: nowMs });
   }
 
-  /** The relays whose registration has not expired. */
+  /** Returns the relays whose registration has not expired. */
   registered(nowMs: number): Offer[] {
     for (const [name, { atMs }] of this.#offered) if (nowMs - atMs > LEASE_MS) this.#offered.delete(name);
     return [...this.#offered.values()].map(({ offer }) => offer);

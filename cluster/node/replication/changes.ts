@@ -8,7 +8,10 @@ export class Changes {
   readonly #indexOf = new Map<Ref, Index>();
   readonly #transfers = new Map<Ref, (outcome: TransferOutcome) => void>();
 
-  /** Resolves with null once the change is committed, or with why not. @param input hands it to the core. */
+  /**
+   * Tracks a membership change. Resolves with null once it is committed, or with the refusal.
+   * @param input submits it to the core.
+   */
   change(ref: Ref, input: () => void): Promise<RefusalReason | null> {
     return new Promise((resolve) => {
       this.#asked.set(ref, resolve);
@@ -23,7 +26,7 @@ export class Changes {
     });
   }
 
-  /** This method and the following ones return whether the ref belongs to a change. */
+  /** Records a change's log index. Like `refused` and `lost`, it returns whether the ref belongs to a change. */
   accepted(ref: Ref, index: Index): boolean {
     if (!this.#asked.has(ref)) return false;
     this.#indexOf.set(ref, index);

@@ -31,12 +31,12 @@ import type { Applied } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../base/settings.ts';
 
-/** After a save that found the disk full. Each try may cost a replay. */
+/** The least delay before retrying a save on a full disk. Each attempt may cost a replay. */
 const SAVE_AGAIN_MS_MIN = 500;
 
 /** A tracker that is alone and idle sends no heartbeat and needs no election, so one timer serves this many ticks. */
 const IDLE_TICKS_AT_ONCE = 25;
-/** It is idle after this many ticks without other work. */
+/** The ticks without other work after which a tracker counts as idle. */
 const IDLE_AFTER_TICKS = 5;
 
 /** What the driver needs from the rest of the tracker. */
@@ -49,12 +49,12 @@ export interface DriverHost {
   /** Receives the core's output, except the parts that the driver handles itself. */
   onOutput(output: Output): void;
   onApplied(applied: Applied): void;
-  /** A Raft snapshot from the leader has replaced the state, or it was loaded anew. */
+  /** Called after the state was replaced by the leader's Raft snapshot, or reloaded. */
   onStateReplaced(): void;
-  /** Every turn, after all of its steps. */
+  /** Called at the end of each event loop turn, after all of its steps. */
   onTurnEnd(): void;
   onTick(ticks: number): void;
-  /** An unrecoverable error. The process exits. */
+  /** Called on an unrecoverable error. The process exits. */
   onFatal(error: unknown): void;
 }
 
@@ -78,7 +78,7 @@ export class Driver {
   /** The ticks in one period of the timer; 0 before the start. */
   #ticksPerPeriod = 0;
   #idleTicks = 0;
-  /** Not yet durable, in order. More than one only while the disk is full. */
+  /** The writes that are not durable yet, in order. There are several only while the disk is full. */
   #writes: Write[] = [];
   #afterDurable: Message[] = [];
   #diskFull = false;
@@ -88,9 +88,9 @@ export class Driver {
    * arrived.
    */
   readonly #received = new Map<Index, ReceivedRaftSnapshot>();
-  /** Known to be committed and durable here. The state may be behind it. */
+  /** The highest index that is committed and durable here. The state may be behind it. */
   #commit: Index;
-  /** Null unless the state could not be saved for lack of room. Else when to try again. */
+  /** When to retry a save that failed on a full disk; otherwise null. */
   #saveAgainAtMs: number | null = null;
   #appliedAtMs = 0;
   #chore: (() => void) | null = null;
@@ -103,7 +103,7 @@ export class Driver {
     this.#host = host;
     const { term, vote } = store.hardState;
     const applied = file?.state.index ?? store.snapshots.newest().meta.index;
-    // Nobody can replace the entries of a sole voter. It must know that without an election, for which a full disk has no room.
+    // Nobody can replace a sole voter's entries. Commit them without an election, which a full disk would prevent.
     const last = store.positionAt(store.log.lastIndex()).meta;
     if (isSoleVoter(last.membership, config.id)) store.noteCommit(last.index);
     const commit = Math.max(store.commitIndex, applied);
@@ -122,7 +122,10 @@ export class Driver {
     return this.#file;
   }
 
-  /** Without a state, every committed entry counts as applied, so that the core holds no Raft snapshot back. */
+  /**
+   * The applied index. Without a state, every committed entry counts as applied, so that the core holds no Raft
+   * snapshot back.
+   */
   get appliedIndex(): Index {
     return this.#file?.state.index ?? this.#commit;
   }
@@ -147,7 +150,7 @@ export class Driver {
     this.wake();
   }
 
-  /** As if the election timeout had passed. */
+  /** Starts an election, as if the election timeout had passed. */
   campaign(): void {
     this.input({ type: 'campaign' });
   }
@@ -157,7 +160,7 @@ export class Driver {
     clearInterval(this.#ticker);
   }
 
-  /** After `stop`. What was not saved is lost. */
+  /** Closes the state file, discarding unsaved changes. Call it after `stop`. */
   closeState(): void {
     this.#file?.close();
   }
@@ -169,8 +172,8 @@ export class Driver {
   }
 
   /**
-   * Makes the state durable. A full disk takes the unsaved changes back: they are applied again from the log, and the tracker appends nothing
-   * until a save has succeeded. @returns false then.
+   * Makes the state durable, or returns false if the disk is full. The unsaved changes are then rolled back and applied
+   * again from the log, and the tracker appends nothing until a save succeeds.
    */
   saveState(): boolean {
     if (this.#stopped) return false; // after a failure, a command may be half applied
@@ -194,23 +197,26 @@ export class Driver {
     this.#diskFull = true;
   }
 
-  /** The state as the bytes of a file; null if that cannot be had now. */
+  /** Saves and freezes the state file, and returns its image, or null if that is not possible now. */
   freezeState(): Image | null {
     return this.stateFile.isFrozen || (!this.#diskFull && this.saveState()) ? this.stateFile.freeze() : null;
   }
 
-  /** Whether a Raft snapshot at that index has been offered, and waits to be installed. */
+  /** Reports whether a Raft snapshot at this index is waiting to be installed. */
   hasSnapshot(index: Index): boolean {
     return this.#received.has(index);
   }
 
-  /** An input for this turn's step. */
+  /** Queues an input for this turn's step. */
   input(input: Input): void {
     this.#inputs.push(input);
     this.wake();
   }
 
-  /** Runs slow work instead of the next turn's step, so that its stall is not added to that of a large command. It replaces any that waits. */
+  /**
+   * Runs slow work instead of the next turn's step, so that its stall is not added to a large command's. It replaces
+   * any work that is still queued.
+   */
   timeSliced(chore: () => void): void {
     this.#chore = chore;
     this.wake();
@@ -246,7 +252,7 @@ export class Driver {
   };
 
   #turn(): void {
-    // In a turn of its own, so that the answers and the messages of the last one have left.
+    // Slow work gets its own turn, so that the previous turn's replies and messages have been sent.
     const chore = this.#chore ?? (this.#file?.isSaveDue && !this.#diskFull ? () => this.saveState() : null);
     if (chore) {
       this.#chore = null;
@@ -271,7 +277,7 @@ export class Driver {
     this.#host.onTurnEnd();
   }
 
-  /** @returns the resulting inputs for the core. */
+  /** Sends and persists one output of the core, and returns the resulting inputs. */
   #carryOut(output: Output): Input[] {
     if (this.#store.isBootRecorded) for (const message of output.sendNow) this.#host.send(message);
     if (output.write) this.#writes.push(output.write);
@@ -321,7 +327,9 @@ export class Driver {
     this.#host.onStateReplaced();
   }
 
-  /** The core holds a Raft snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
+  /**
+   * Deletes the received Raft snapshots that the core has installed or declined. It defers one only during an apply.
+   */
   #discardSnapshots(): void {
     if (this.appliedIndex < this.#commit || this.#writes.length > 0) return;
     for (const { path } of this.#received.values()) removeStateFile(path);
@@ -353,8 +361,8 @@ export class Driver {
   }
 
   /**
-   * Ticks follow the monotonic clock. After a pause only a few are delivered, so that queued messages are handled
-   * first.
+   * Delivers the ticks due by the monotonic clock. After a pause it delivers only a few, so that queued messages are
+   * handled first.
    */
   #tick(): void {
     const nowMs = performance.now();

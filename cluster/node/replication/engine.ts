@@ -16,9 +16,9 @@ export interface ProposeOptions {
 
 export interface Engine {
   /**
-   * Brings a command into the log, on whichever tracker leads, and waits until it is applied.
-   * @throws MtError NO_QUORUM when nobody took it, OUTCOME_UNKNOWN when its fate is not known, OVERLOADED, DISK_FULL, TOO_LARGE.
-   * Before the log: PROTOCOL when it is malformed, PROTOCOL_VERSION when the log rules in force do not have all that it uses.
+   * Proposes a command through the current leader, and waits until it is applied.
+   * @throws MtError NO_QUORUM if no leader accepted it, OUTCOME_UNKNOWN, OVERLOADED, DISK_FULL, TOO_LARGE. Before the
+   * log: PROTOCOL if it is malformed, PROTOCOL_VERSION if it needs newer log rules.
    */
   propose(command: Proposed, options: ProposeOptions): Promise<Reply>;
   /**
@@ -26,10 +26,13 @@ export interface Engine {
    * @throws MtError NO_QUORUM when that cannot be known in time.
    */
   readBarrier(timeoutMs: number): Promise<void>;
-  /** The listener receives every applied command once, in order, and null when a Raft snapshot has replaced the state. */
+  /**
+   * Subscribes to every applied command, once and in order. The listener gets null when the state is replaced.
+   * @returns a function that unsubscribes.
+   */
   watch(listener: (applied: Applied | null) => void): () => void;
   status(): EngineStatus;
-  /** The log's hash chain at an entry that is applied, and not older than the state's. */
+  /** Returns the log's chain hash at an applied entry that is not older than the state's. */
   chainAt(index: number): Uint8Array;
 }
 

@@ -6,7 +6,7 @@ import { checkForLog } from '../../state/log/gate.ts';
 import { FORWARD_BYTES_MAX } from '../base/settings.ts';
 import type { Outgoing } from './pending-commands.ts';
 
-/** Frames for commands that leave together, none larger than its limit. */
+/** Splits outgoing commands into frames within the size limit. */
 export function* inFrames(outgoing: readonly Outgoing[]): Generator<ForwardedProposal[]> {
   let batch: ForwardedProposal[] = [];
   let size = 0;
@@ -24,7 +24,10 @@ export function* inFrames(outgoing: readonly Outgoing[]): Generator<ForwardedPro
   if (batch.length > 0) yield batch;
 }
 
-/** Links a received command to its manifest. @returns why it must not enter a log under these rules, or null if it may. */
+/**
+ * Attaches a forwarded command's manifest, and validates the command.
+ * @returns why it must not enter a log under these rules, or null if it may.
+ */
 export function receive(
   data: Uint8Array,
   manifest: Uint8Array | null,

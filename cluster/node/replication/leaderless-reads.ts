@@ -1,22 +1,24 @@
-// Answers reads while no tracker can lead, as when most disks are full: an election needs room for a vote, and a read needs none.
+// Serves reads while no tracker can lead, as when most disks are full: an election needs disk space for a vote, and a
+// read does not.
 //
-// A committed entry is durable on a majority of the voters. So if no log of some majority has a change after the entry that this tracker has
-// applied, no later change is committed, and its state is current. That also holds during a change of the membership, because the first
-// change after the applied one adds or removes one voter, and the majorities of the two overlap.
+// A committed entry is durable on a majority of the voters. So if no log of some majority has a change after the entry
+// that this tracker has applied, no later change is committed, and its state is current. That also holds during a
+// membership change, because the first change after the applied one adds or removes one voter, and the two majorities
+// overlap.
 import { majority } from '../../raft/quorum.ts';
 import type { Index, NodeId } from '../../raft/types.ts';
 import { TICK_MS } from '../base/settings.ts';
 import type { ReadBarriers } from './read-barriers.ts';
 
-/** A running tracker answers in a few ms. */
+/** The timeout for querying a voter's last change. A running tracker responds in a few ms. */
 export const LOG_END_MS = 500;
-/** After a round that failed. Most do, during an ordinary election. */
+/** The pause after a failed round. Most rounds fail during an ordinary election. */
 const PAUSE_MS = 5 * TICK_MS;
 
 export interface LogEnds {
-  /** The applied index, and the voters in force there. */
+  /** Returns the applied index and the voters at that index. */
   applied(): { readonly index: Index; readonly voters: readonly NodeId[] };
-  /** A voter's `Store.lastChangeIndex`; null if it does not tell. */
+  /** Returns a voter's `lastChangeIndex`, or null if it does not respond. */
   of(voter: NodeId): Promise<Index | null>;
 }
 
@@ -41,7 +43,7 @@ export class LeaderlessReads {
     if (isCurrent) pass();
   }
 
-  /** Does not wait for a voter once the others are enough. */
+  /** Resolves with true as soon as a majority of the voters reports no change after the applied index. */
   #isCurrent(): Promise<boolean> {
     const { index, voters } = this.#ends.applied();
     let missing = majority(voters.length);

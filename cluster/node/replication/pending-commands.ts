@@ -1,6 +1,7 @@
-// Commands that wait for their outcome. Those of daemons connected here go to the leader. If their fate is unclear, they are sent again
-// with the same request id, until their deadline. Commands that other trackers forwarded to this leader are answered once. This file
-// owns refs, deadlines and answers, and knows neither channels nor the core: `takeWaiting` returns the commands that should leave now.
+// Tracks the commands that await their outcome. Commands from this tracker's daemons go to the leader, and are resent
+// with the same request id while their outcome is unknown, until their deadline. Commands forwarded by other trackers
+// get one response. This file owns refs, deadlines and responses, and does no I/O: `takeWaiting` returns the commands
+// to send.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import type { Outcome } from '../../../codec/cluster/tracker-channel.ts';
@@ -51,7 +52,7 @@ export class PendingCommands {
   /** Outcomes for other trackers, sent once a turn. */
   #answers = new Map<AcceptedChannel, Outcome[]>();
 
-  /** The number of unanswered commands, forwarded ones included. */
+  /** The number of pending commands, including forwarded ones. */
   get size(): number {
     return this.#byRef.size;
   }
@@ -94,14 +95,14 @@ export class PendingCommands {
     });
   }
 
-  /** A command that another tracker forwarded to us. */
+  /** Adds a command that another tracker forwarded here. */
   addForwarded(from: AcceptedChannel, remoteRef: Ref): Ref {
     const ref = this.nextRef();
     this.#byRef.set(ref, { kind: 'forwarded', from, remoteRef });
     return ref;
   }
 
-  /** A ref for the `reports` entry that has these commands. Its outcome is theirs. */
+  /** Returns a ref for the `reports` entry that batches these commands, and whose outcome they share. */
   join(refs: readonly Ref[]): Ref {
     const ref = this.nextRef();
     this.#joined.set(ref, refs);
@@ -147,7 +148,10 @@ export class PendingCommands {
     }
   }
 
-  /** It may or may not have happened. Sent again under its request id: the state machine applies it once. */
+  /**
+   * Handles a command whose outcome is unknown. It is resent with the same request id, so the state machine applies it
+   * once.
+   */
   unknown(ref: Ref): void {
     for (const part of this.#takeParts(ref)) this.unknown(part);
     const pending = this.#byRef.get(ref);
@@ -171,7 +175,7 @@ export class PendingCommands {
     else this.unknown(outcome.ref);
   }
 
-  /** The channel to the leader broke, so the outcome of every forwarded command is unknown. */
+  /** Treats the outcome of every forwarded command as unknown, after the leader or its channel was lost. */
   lostLeader(): void {
     for (const ref of [...this.#away]) this.unknown(ref);
   }
@@ -189,14 +193,14 @@ export class PendingCommands {
     }
   }
 
-  /** Hands each other tracker its outcomes of this turn. */
+  /** Returns and clears this turn's outcomes for each other tracker. */
   takeAnswers(): Map<AcceptedChannel, Outcome[]> {
     const answers = this.#answers;
     if (answers.size > 0) this.#answers = new Map();
     return answers;
   }
 
-  /** Queues it to be sent again. The old bytes may be in a log with their timestamp, so a copy is stamped. */
+  /** Queues a command to be resent. Its bytes are copied, since the original may be in a log with its timestamp. */
   #wait(ref: Ref, own: Own): void {
     this.#away.delete(ref);
     own.place = 'waiting';
@@ -226,7 +230,7 @@ export class PendingCommands {
   }
 }
 
-/** The error for a refusal that a retry cannot fix; null if a retry may succeed. */
+/** Returns the error for a refusal that a retry cannot fix, or null if a retry may succeed. */
 function finalError(reason: string): MtError | null {
   if (reason === 'too_large') return new MtError('TOO_LARGE', 'The command is larger than the log takes');
   if (reason === 'malformed') {
@@ -260,7 +264,7 @@ function deadlineError(own: Own, diskFull: boolean): MtError {
   return noQuorum();
 }
 
-/** Bytes of a command together with its manifest, if it carries one: what the limits of the log count. */
+/** Returns the size that the log's limits count: the command plus its manifest, if any. */
 export function sizeOf(data: Uint8Array): number {
   return data.length + (attachmentOf(data)?.bytes.length ?? 0);
 }

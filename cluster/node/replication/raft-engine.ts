@@ -55,7 +55,7 @@ export interface RaftEngineOptions {
   readonly onMembership: (membership: Membership) => void;
   readonly onSnapshotToSend: (message: InstallSnapshot) => void;
   readonly onTick: () => void;
-  /** Unix ms for commands of this leader. */
+  /** Returns the Unix ms with which this leader stamps commands. */
   readonly nowMs: () => number;
   readonly onFatal: (error: unknown) => void;
 }
@@ -79,7 +79,7 @@ export class RaftEngine implements Engine, DriverHost {
   /** Commands of this leader's log that somebody waits for, by index. */
   readonly #refAtIndex = new Map<number, Ref>();
   readonly #indexOfRef = new Map<Ref, number>();
-  /** Forwarded to us in this turn. */
+  /** The commands that were forwarded here in this turn. */
   #forwarded: Proposal[] = [];
   readonly #changes = new Changes();
   #role: Role = 'follower';
@@ -110,7 +110,7 @@ export class RaftEngine implements Engine, DriverHost {
     return this.#role === 'leader';
   }
 
-  /** The number of unanswered commands, forwarded ones included. */
+  /** The number of pending commands, including forwarded ones. */
   get pendingCount(): number {
     return this.#commands.size;
   }
@@ -170,7 +170,7 @@ export class RaftEngine implements Engine, DriverHost {
     };
   }
 
-  /** Asks the core for a membership change; resolves with null once it is committed, or with why not. */
+  /** Proposes a membership change. Resolves with null once it is committed, or with the refusal. */
   change(change: MembershipChange): Promise<RefusalReason | null> {
     const ref = this.#commands.nextRef();
     return this.#changes.change(ref, () => this.driver.input({ type: 'change_membership', ref, change }));
@@ -181,16 +181,13 @@ export class RaftEngine implements Engine, DriverHost {
     return this.#changes.transfer(this.#commands.nextRef(), to, (input) => this.driver.input(input));
   }
 
-  /**
-   * Before a planned stop: transfers the leadership, and waits for the new leader and for pending answers, at most
-   * `maxMs`.
-   */
+  /** Transfers leadership before a planned stop, and waits up to `maxMs` for the new leader and for pending replies. */
   async handOver(maxMs: number): Promise<void> {
     const deadlineMs = performance.now() + maxMs;
     const handsOver = this.isLeader && this.#membership.voters.length > 1;
     if (handsOver) await Promise.race([this.transfer(null), sleep(maxMs, undefined, { ref: false })]);
-    // Any message in the successor's term ends ours, possibly before its vote request arrives, and it may need that
-    // vote.
+    // Any message of the successor's term deposes this leader, possibly before the vote request that the successor
+    // needs.
     const isOver = () => this.#commands.size === 0 && !(handsOver && this.#leader === null);
     while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_POLL_MS);
   }
@@ -341,7 +338,7 @@ export class RaftEngine implements Engine, DriverHost {
     for (const batch of inFrames(this.#commands.takeWaiting(true))) rpc.send(PROPOSE_FRAME, encodeProposals(batch));
   }
 
-  /** Accepted earlier, and leadership was lost since. */
+  /** Handles an accepted proposal whose outcome is unknown because leadership was lost. */
   #forget(ref: Ref): void {
     if (this.#changes.lost(ref)) return;
     const index = this.#indexOfRef.get(ref);

@@ -1,6 +1,6 @@
-// Read barriers: they make sure that a read sees everything that was acknowledged before it. All reads of one turn
-// share one ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the
-// state: `take` starts a request, and `answered` and `appliedTo` complete it.
+// Read barriers, which ensure that a read sees everything acknowledged before it. All reads of one turn share one
+// ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the state: `take`
+// starts a request, which completes once its read index is known and applied.
 import { type MtError, noQuorum } from '../../../codec/errors.ts';
 import type { Index, Ref } from '../../raft/types.ts';
 import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
@@ -13,13 +13,13 @@ interface Reader {
 }
 
 export class ReadBarriers {
-  /** Not asked yet. */
+  /** Readers whose read index is not requested yet. */
   #waiting: Reader[] = [];
-  /** Asked, by ref. */
+  /** Readers that wait for their read index, by ref. */
   readonly #asked = new Map<Ref, Reader[]>();
-  /** Answered, and waiting for the state machine to apply the index. The list is short and only roughly sorted. */
+  /** Readers that wait for their read index to be applied. The list is short and only roughly sorted. */
   #until: { index: Index; readers: Reader[] }[] = [];
-  /** Refused a moment ago: asked again at the next tick, or when there is a leader. */
+  /** Readers that were just refused. They are retried at the next tick, or when there is a leader. */
   #later: Reader[] = [];
 
   get hasWaiting(): boolean {
@@ -39,7 +39,11 @@ export class ReadBarriers {
     this.#waiting = [];
   }
 
-  /** @param index null if the request was refused. @param appliedIndex the state's index. */
+  /**
+   * Handles the result of a ReadIndex request.
+   * @param index null if it was refused.
+   * @param appliedIndex the state's index.
+   */
   answered(ref: Ref, index: Index | null, appliedIndex: Index): void {
     const readers = this.#asked.get(ref);
     if (!readers) return;
@@ -60,7 +64,7 @@ export class ReadBarriers {
     this.#until = still;
   }
 
-  /** Refused ones may be asked again. @returns whether there are any. */
+  /** Requeues the refused readers. @returns whether there are any. */
   retry(): boolean {
     if (this.#later.length === 0) return false;
     for (const reader of this.#later) if (!reader.over) this.#waiting.push(reader);
@@ -68,7 +72,7 @@ export class ReadBarriers {
     return this.#waiting.length > 0;
   }
 
-  /** @returns a function that lets the present readers pass without the core's answer; null if there are none. */
+  /** Returns a function that releases the current readers without a read index, or null if there are none. */
   waitingNow(): (() => void) | null {
     const readers = [...this.#groups()].flatMap((group) => group.filter(({ over }) => !over));
     return readers.length === 0 ? null : () => finish(readers);

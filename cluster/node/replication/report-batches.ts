@@ -1,8 +1,9 @@
-// Lets the leader log the reports of many folders in one entry. After a change, each folder of the group reports that it has the new
-// content. In a large group these commits wait here until all are in, or for a second at most, and then enter the log as one `reports`.
+// Batches many folders' reports into one log entry at the leader. After a change, each folder of the group reports that
+// it has the new content. In a large group these commits wait here until all have arrived, or for a second at most, and
+// then enter the log as one `reports`.
 //
-// Only a commit that adds holdings may wait, and nobody is answered before the entry is applied. Any command that could depend on the
-// waiting ones, such as an eviction or a member's leaving, sends them into the log ahead of itself.
+// Only a commit that adds holdings may wait, and none gets a reply before the entry is applied. Any command that could
+// depend on the waiting commits, such as an eviction or a member's leaving, flushes them first.
 import { isMtError } from '../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Proposal, Ref } from '../../raft/types.ts';
@@ -17,10 +18,10 @@ import { receives } from '../../state/tree/folders.ts';
 
 /** With fewer online folders, a group's reports cost too little to be worth a delay. */
 const FOLDERS_MIN = 16;
-/** A folder does nothing else while its commit waits, and a released daemon gives a tracker 3 s. */
+/** How long a batch waits. A folder is blocked while its commit waits, and a released daemon times out after 3 s. */
 const WAIT_MS_PER_FOLDER = 5;
 const WAIT_MS_MAX = 1_000;
-/** A commit with a full list of holdings and nothing else is smaller. */
+/** The largest commit that may be a report. A full list of holdings with nothing else is smaller. */
 const REPORT_BYTES_MAX = 40 * 1024;
 
 /** Frequent commands that take no copy and no right away, and so may overtake reports. */
@@ -47,17 +48,20 @@ interface Batch {
 export class ReportBatches {
   readonly #state: () => State;
   readonly #join: (refs: readonly Ref[]) => Ref;
-  /** By group. */
+  /** The open batches by group. */
   readonly #open = new Map<string, Batch>();
   #ready: Proposal[] = [];
 
-  /** @param join makes the ref of an entry that answers all of these. */
+  /** @param join returns the ref of an entry that replies to all of these refs. */
   constructor(state: () => State, join: (refs: readonly Ref[]) => Ref) {
     this.#state = state;
     this.#join = join;
   }
 
-  /** @param proposals checked commands, in the order of their arrival. @returns those to propose now. */
+  /**
+   * Holds back the reports among the proposals, and returns what to propose now.
+   * @param proposals checked commands, in order of arrival.
+   */
   pass(proposals: readonly Proposal[], isLeader: boolean, nowMs: number): Proposal[] {
     const mayWait = isLeader && this.#state().version >= RULES_SINCE.batchedReports;
     for (const proposal of proposals) {
@@ -73,7 +77,7 @@ export class ReportBatches {
     return ready;
   }
 
-  /** @returns whether the commit has joined a batch. */
+  /** Adds a commit to its group's batch if it may wait, and returns whether it did. */
   #hold(proposal: Proposal, { clientId, seq, acked, actor, payload }: Commit, nowMs: number): boolean {
     const state = this.#state();
     const { group_id, folder: report, steps, hold, release, evict, proof, replaced = [] } = payload;
@@ -112,7 +116,9 @@ export class ReportBatches {
   }
 }
 
-/** The entry passes the gate like any other. Null if it is refused: each commit then gets an entry of its own. */
+/**
+ * Encodes a batch as a `reports` entry. Returns null if the log's gate refuses it; each commit then gets its own entry.
+ */
 function entryOf(reports: Batch['reports'], rules: number): Uint8Array | null {
   const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at: 0 };
   try {
@@ -124,7 +130,7 @@ function entryOf(reports: Batch['reports'], rules: number): Uint8Array | null {
   }
 }
 
-/** Null for a small group. */
+/** Starts a batch for a group, or returns null if the group is too small. */
 function openBatch(state: State, group: Group, nowMs: number): Batch | null {
   const online = state.keepers.of(group).flatMap(({ daemon }) => (daemon.session?.online ? daemon : []));
   if (online.length < FOLDERS_MIN) return null;
@@ -135,7 +141,7 @@ function openBatch(state: State, group: Group, nowMs: number): Batch | null {
   return { proposals: [], reports: [], awaited, dueAtMs, contents: 0 };
 }
 
-/** Whether a folder fetches the group's changes, and has no problem to report. */
+/** Reports whether a folder fetches the group's changes and has no problem to report. */
 function isFollowing({
   mode,
   state,

@@ -14,7 +14,7 @@ export interface RosterEntry extends Address {
 
 const RANK: Readonly<Record<MemberStanding, number>> = { voter: 0, learner: 1, awaited: 2, removed: 3 };
 
-/** One entry per number, in order. If two incarnations briefly share a number, the voter counts. */
+/** Returns one entry per tracker number, in order. If two incarnations briefly share a number, the voter counts. */
 export function rosterOf({ voters, learners, info }: Membership): RosterEntry[] {
   const byNumber = new Map<number, RosterEntry>();
   for (const [node, { number, host, port, removed }] of Object.entries(info)) {
@@ -32,22 +32,22 @@ export function rosterOf({ voters, learners, info }: Membership): RosterEntry[] 
   return [...byNumber.values()].sort((a, b) => a.number - b.number);
 }
 
-/** Trackers that belong to the cluster: also those that are awaited. */
+/** Returns the cluster's trackers, including those that are awaited. */
 export function currentMembers(membership: Membership): RosterEntry[] {
   return rosterOf(membership).filter(({ standing }) => standing !== 'removed');
 }
 
-/** `tracker 2 (192.0.2.2:5353) or tracker 3 (192.0.2.3:5353)` */
+/** Formats trackers for a message: `tracker 2 (192.0.2.2:5353) or tracker 3 (192.0.2.3:5353)`. */
 export function trackersInWords(trackers: readonly (Address & { readonly number: number })[]): string {
   return trackers.map((one) => `tracker ${one.number} (${formatAddress(one)})`).join(' or ') || 'another tracker';
 }
 
-/** The number of the next tracker. */
+/** Returns the number for the next new tracker. */
 export function nextNumber(membership: Membership): number {
   return Math.max(0, ...Object.values(membership.info).map(({ number }) => Number(number))) + 1;
 }
 
-/** Keeps the number of a removed tracker taken. */
+/** Returns the note that keeps a removed tracker's number taken. */
 export function removedNote(info: NodeInfo): NodeInfo {
   return { ...info, removed: 1 };
 }

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { needsNewerTrackers } from '../../state/access/guards.ts';
 import type { State } from '../../state/model/state.ts';
 
-/** A cluster that has just formed agrees on its rules within a second or two. */
+/** The longest wait. A cluster that has just formed agrees on its rules within a second or two. */
 const RULES_MS_MAX = 3_000;
 const POLL_MS = 20;
 
-/** @throws MtError PROTOCOL_VERSION unless the rules are in force soon. */
+/** Waits briefly for these log rules to take effect. @throws MtError PROTOCOL_VERSION if they do not. */
 export async function waitForRules(state: () => State, rules: number, what: string, timeoutMs: number): Promise<void> {
   const deadlineMs = performance.now() + Math.min(timeoutMs || RULES_MS_MAX, RULES_MS_MAX);
   while (state().version < rules && performance.now() < deadlineMs) await sleep(POLL_MS);

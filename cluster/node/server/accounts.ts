@@ -14,7 +14,7 @@ import { proposeAs, type Requester, requireRules } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
 
-/** In hex. Enough to tell repeated attempts from different ones. */
+/** The hex digits of an unknown name's digest: enough to distinguish repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
 
 const createUser: Handler<'create_user'> = async (context, caller, { request, user_id, password }, { timeoutMs }) => {
@@ -25,7 +25,10 @@ const createUser: Handler<'create_user'> = async (context, caller, { request, us
   return proposeAs(context.engine, requester, 'create_user', { user_id, password: stored }, { timeoutMs });
 };
 
-/** The operator may have closed the tracker's port to keep strangers out. `mt join` without a code logs in after USER_EXISTS. */
+/**
+ * Returns the error for creating an account through the tunnel, since the tracker's port may be closed to keep
+ * strangers out. `mt join` without a code logs in after USER_EXISTS.
+ */
 function refusedInTunnel({ users }: State, userId: string): MtError {
   if (users.has(userId))
     return new MtError(
@@ -44,7 +47,7 @@ const findUser: Handler<'find_user'> = async (context, caller, { user_id }, { ti
   return { user_id: state.users.has(user_id) ? user_id : null, similar: similarUser(state, user_id) };
 };
 
-/** Another account whose name differs from this one only in case. */
+/** Returns another account whose name differs from this one only in case, or null. */
 export function similarUser({ users }: State, userId: string): string | null {
   const lower = userId.toLowerCase();
   for (const { id } of users.values()) {
@@ -70,7 +73,7 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
   return proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
-/** The fields that a login through a gateway adds to the log's entries for its success and its failure. */
+/** Returns the fields that a login through a gateway adds to the log entries for its success and its failure. */
 export async function throughGateway(
   context: ServerContext,
   params: { user_id: string; browser?: BrowserLogin },
@@ -120,9 +123,9 @@ export async function verifyOwn(
 }
 
 /**
- * The version of the password that was verified.
+ * Verifies a password with throttling, and returns its version. A failure is logged.
  * @param shown an invitation whose secret the caller has, and the address that a gateway reports.
- * @throws MtError BAD_CREDENTIALS, the same and after the same time for an unknown user; TOO_MANY_ATTEMPTS.
+ * @throws MtError BAD_CREDENTIALS, with the same message and timing for an unknown user; TOO_MANY_ATTEMPTS.
  */
 export async function verify(
   { engine, state, passwords, clock, key }: ServerContext,
@@ -156,12 +159,15 @@ export async function verify(
     requireNotThrottled();
     return stored!.version;
   }
-  // Logged, so that the count survives a failover; the state machine answers with the right error.
+  // Log the failure, so that its count survives a failover. The state machine replies with the error.
   await proposeAs(engine, requester, 'login_failed', { user_id: loggedName, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');
 }
 
-/** Stands for a name that matches no account, since people type their password there. Without the key, no guess can be tested against it. */
+/**
+ * Returns a keyed digest to log instead of an unknown user name, which may be a mistyped password. Without the cluster
+ * key, no guess can be tested against it.
+ */
 function digestOfName({ signing }: ClusterKey, name: string): string {
   const secret = signing.export({ format: 'der', type: 'pkcs8' });
   return `unknown-${createHmac('sha256', secret).update(`unknown name\0${name}`).digest('hex').slice(0, NAME_DIGEST_LENGTH)}`;

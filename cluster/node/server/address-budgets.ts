@@ -22,7 +22,7 @@ export class Budget {
     this.#buckets = new TokenBuckets(size, ADDRESSES_MAX);
   }
 
-  /** @throws MtError OVERLOADED when this address has used up its share. */
+  /** Takes one token for an address. @throws MtError OVERLOADED if it has none left. */
   take(address: string, nowMs: number): void {
     const waitMs = this.#buckets.tryTake(address, nowMs);
     if (waitMs === 0) return;
@@ -45,7 +45,10 @@ export class ConcurrencyLimit {
     this.#perAddress = perAddress;
   }
 
-  /** @returns a function that releases the slot; call it once. @throws MtError OVERLOADED if none is free. */
+  /**
+   * Takes a slot, and returns a function that releases it. Call that once.
+   * @throws MtError OVERLOADED if none is free.
+   */
   enter(address: string): () => void {
     const own = this.#taken.get(address) ?? 0;
     if (own >= this.#perAddress || this.#all >= this.#total) {

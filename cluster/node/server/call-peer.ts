@@ -1,5 +1,5 @@
-// `call_peer`: asks a seeder that cannot be dialled to dial the caller. It is limited to one group and one file, and
-// rate-limited.
+// `call_peer`: requests that a seeder that cannot be dialled dial the caller. It is limited to one group and one file,
+// and rate-limited.
 import { isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, plainHost } from '../../../codec/ids.ts';
@@ -25,13 +25,17 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
 
 interface Calling {
   readonly user_id: string;
-  /** Of the key that the ticket is for. */
+  /** The fingerprint of the key that the ticket is for. */
   readonly fingerprint: string;
   readonly seen: Address;
   readonly addresses: readonly Address[];
 }
 
-/** @param peers those that the caller may call. @throws MtError NO_SEEDERS */
+/**
+ * Forwards a connection reversal request, and returns the peer's observed address and a relay meeting.
+ * @param peers the daemons that the caller may call.
+ * @throws MtError NO_SEEDERS
+ */
 export async function placeCall(
   { calls, relays, key, medianClock, server }: ServerContext,
   { user_id, fingerprint: own, seen, addresses }: Calling,
@@ -53,7 +57,7 @@ export async function placeCall(
   return { seen: sharerSeen, meeting };
 }
 
-/** Whether the host is an IP address, which needs no DNS lookup. */
+/** Reports whether the host is an IP address, which needs no DNS lookup. */
 function isPlain({ host }: Address): boolean {
   return isIP(plainHost(host)) !== 0;
 }

@@ -26,7 +26,7 @@ import type { TreeWatches } from './watch-tree.ts';
 
 export interface ServerContext {
   readonly engine: Engine;
-  /** The state as it is now; a Raft snapshot may replace it, so it is asked for each time. */
+  /** Returns the current state. Do not keep the result, since a Raft snapshot may replace the state. */
   readonly state: () => State;
   /** The cluster's id. A recovery from a backup changes it, so revisions compare only within one. */
   readonly epoch: string;
@@ -50,10 +50,10 @@ export interface ServerContext {
   readonly budgets: AddressBudgets;
   readonly reports: PeerReports;
   readonly log: Logger;
-  /** Every member with its address, for daemons to remember. */
+  /** Returns every tracker with its address, for daemons to store. */
   readonly members: () => { number: number; address: Address }[];
   readonly clusterStatus: () => Promise<TrackerStatus>;
-  /** The clocks of the other trackers against this one's. */
+  /** Returns the other trackers' clock offsets from this one. */
   readonly otherClocks: () => Promise<OtherClock[]>;
 }
 
@@ -69,7 +69,7 @@ export interface Caller {
   readonly trackerHost: string;
   /** Protocol version of the connection, once it is ready. */
   readonly version: () => number;
-  /** Slows the connection's keepalives to the pace that its daemon is told. */
+  /** Slows the connection's keepalives to the pace assigned to its daemon. */
   readonly setPace: (pace: number) => void;
 }
 

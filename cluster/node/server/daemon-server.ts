@@ -60,15 +60,15 @@ const HANDLERS = {
 
 type DaemonConnection = RpcConnection<Record<never, never>, TrackerApi, typeof daemonHelloSchema>;
 
-/** The limit on unsent answers for all daemons together, and the interval at which it is checked. */
+/** The limit on unsent responses for all daemons together, and the interval at which it is checked. */
 const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
 const CHECK_INTERVAL_MS = 500;
 
 export interface DaemonServerOptions {
   readonly hello: () => TrackerHello;
-  /** A handler threw an unexpected error: our own bug, or a disk failure. */
+  /** Called when a handler throws an unexpected error: a bug or a disk failure. */
   readonly onInternalError: (error: unknown) => void;
-  /** Null until the cluster has formed: then nothing can be answered, and `whyNot` says what is missing. */
+  /** Returns null until the cluster has formed. Nothing can be served then, and `whyNot` returns the reason. */
   readonly context: () => ServerContext | null;
   readonly whyNot: () => string;
   /** Whether this tracker lags behind the others. Its daemons should then use those. */
@@ -91,8 +91,8 @@ export class DaemonServer {
   }
 
   /**
-   * A socket whose certificate is not a tracker's; `fingerprint` is of its key. `known` is called when it said hello.
-   * @param visitor only through the tunnel: the address that the gateway reports, which counts for throttling alone.
+   * Serves a daemon's connection. `fingerprint` identifies its key, and `known` is called after its hello.
+   * @param visitor only through the tunnel: the address that the gateway reports, used only for throttling.
    */
   accept(socket: TLSSocket, fingerprint: string, known: () => void, visitor?: string): void {
     // Its handshake was under way when the tracker began to stop.
@@ -138,7 +138,7 @@ export class DaemonServer {
     }
   }
 
-  /** Bounds the memory of unsent answers by closing the connection that has the most. */
+  /** Bounds the memory of unsent responses by closing the connections that have the most. */
   #boundUnsent(): void {
     let total = 0;
     for (const { duplex } of this.#connections) total += duplex.writableLength;
@@ -155,7 +155,10 @@ export class DaemonServer {
     }
   }
 
-  /** A proxy, because a closure for each method and connection would cost more memory than the rest of the connection's state. */
+  /**
+   * Returns the handlers bound to one caller. They are a proxy, because a closure per method would cost more memory
+   * than the rest of the connection.
+   */
   #handlersFor(caller: Caller): Handlers<TrackerApi> {
     return new Proxy({} as Handlers<TrackerApi>, {
       get: (_, method: keyof TrackerApi) => (params: unknown, call: CallContext) =>

@@ -22,8 +22,8 @@ export class FairQueue {
   }
 
   /**
-   * Runs `job` when it is the asker's turn.
-   * @throws MtError OVERLOADED when the queue is full: the asker with the most jobs loses its last one.
+   * Queues `job` in the requester's lane, and returns its result.
+   * @throws MtError OVERLOADED if the queue is full: the requester with the most jobs loses its newest.
    */
   async run<T>(asker: string, job: () => Promise<T>): Promise<T> {
     if (this.#running < this.#atOnce) this.#running++;

@@ -33,7 +33,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   const login = { user_id, session: randomToken(), address, remote: caller.remote, ...browser };
   const ofInvitation = { invitation_id, secret_hash: hashOf(params) };
   if (isAnswered(context.state(), params)) {
-    // A retry after a lost answer. The state machine repeats the answer, so the password need not be checked.
+    // A retry after a lost response. The state machine repeats its reply, so the password need not be checked.
     const payload = { ...ofInvitation, ...login, password: null, password_version: 0 };
     return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
   }
@@ -62,7 +62,10 @@ function isAnswered({ clients }: State, { request }: { request: RequestId }): bo
   return clients.get(request.client_id)?.replies.has(request.seq) ?? false;
 }
 
-/** An invitation's bearer may learn whether a name is taken, since `create_user` reveals that too. */
+/**
+ * Returns a `catch` handler that reports a wrong password as a taken name. An invitation's bearer may learn that, since
+ * `create_user` reveals it too.
+ */
 function explain(userId: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof MtError) || error.code !== 'BAD_CREDENTIALS') throw error;
@@ -123,7 +126,7 @@ function hashOf({ invitation_id, secret }: Shown): Uint8Array<ArrayBuffer> {
   return hashSecret({ id: invitation_id, secret });
 }
 
-/** @throws MtError INVALID_INVITATION */
+/** Returns the invitation whose secret was presented. @throws MtError INVALID_INVITATION */
 function find(state: State, shown: Shown): Invitation {
   return requireInvitation(state, shown.invitation_id, toHex(hashOf(shown)));
 }

@@ -42,7 +42,7 @@ export class KeptGroups {
     });
   }
 
-  /** @returns a function that unsubscribes. */
+  /** Subscribes a daemon to changes of the groups that it keeps. @returns a function that unsubscribes. */
   listen(fingerprint: string, hear: Hear): () => void {
     this.#listeners.set(fingerprint, hear);
     return () => {

@@ -13,7 +13,7 @@ import { noMissingPieces } from '../../state/queries/queries.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
-/** An item with this many sources in the answer brings no further peer into it. */
+/** Once an item has this many sources, no further peer is added to the response for it. */
 const ITEM_SOURCES_ENOUGH = 6;
 
 export const locateBatch: Handler<'locate_batch'> = async (context, caller, params, { timeoutMs }) => {
@@ -45,7 +45,7 @@ interface Batch {
   /** Whom the ticket is for. */
   readonly grantee: { user_id: string; fingerprint: string; group_id: string; epoch: number };
   readonly items: readonly Item[];
-  /** @throws MtError NO_SUCH_FILE or NO_SEEDERS for an item that the grantee does not get. */
+  /** Locates one item. @throws MtError NO_SUCH_FILE or NO_SEEDERS if the grantee cannot get it. */
   readonly locate: (item: Item) => Located;
 }
 
@@ -80,7 +80,7 @@ export function answerBatch(context: ServerContext, caller: Caller, { grantee, i
   };
 }
 
-/** null unless the caller may have exactly that content under that name. */
+/** Locates an item, or returns null unless the caller may fetch exactly that content under that name. */
 function locateOrNull(locate: Batch['locate'], item: Item): Located | null {
   try {
     const located = locate(item);
@@ -98,7 +98,7 @@ class SourceTable {
   /** The bitfields of the peers that were chosen from a list. Items with the same holders share their list. */
   readonly #chosen = new Map<readonly PeerInfo[], Uint8Array[]>();
   readonly #itemCount: number;
-  /** Each answer starts at another place in the lists of peers, which spreads the load. */
+  /** A random start position in the lists of peers, which spreads the load. */
   readonly #start = randomInt(PEERS_REPORTED_MAX);
 
   constructor(itemCount: number) {

@@ -1,4 +1,5 @@
-// Login codes at the tracker. They arrive through the methods of invitations (invitations.ts), and operators get them from here.
+// Handles login codes, which arrive through the invitation methods (invitations.ts), and generates them for the cluster
+// admin.
 
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
@@ -34,7 +35,7 @@ interface Login {
   readonly browser?: BrowserLogin;
 }
 
-/** The login code that a request shows in the place of an invitation. Call it behind a read barrier. */
+/** Returns the login code that a request presents in place of an invitation, if any. Call it after a read barrier. */
 export function loginCodeIn(
   { state }: ServerContext,
   { invitation_id: id, secret }: { readonly invitation_id: string; readonly secret: Uint8Array<ArrayBuffer> },
@@ -42,7 +43,7 @@ export function loginCodeIn(
   return findLoginCode(state(), id, toHex(hashSecret({ id, secret })));
 }
 
-/** Answers `join`. */
+/** Handles `join` with a login code. */
 export async function logInByCode(
   context: ServerContext,
   caller: Caller,
@@ -54,7 +55,7 @@ export async function logInByCode(
   const { id, secretHash } = code.terms;
   const { browser, visitor } = await throughGateway(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
-  // A retry finds the code spent. The state machine repeats its first answer, so nothing needs to be checked.
+  // A retry finds the code spent. The state machine repeats its first reply, so nothing needs to be checked.
   let password_version = 0;
   if (!isAnswered(context, request)) {
     requireLoginCode(context.state(), code, user_id, context.clock.elapsedMs, context.medianClock.nowMs());
@@ -78,19 +79,19 @@ export async function logInByCode(
   return { ...made, group_id: null };
 }
 
-/** Answers `open_invitation`. */
+/** Handles `open_invitation` with a login code. */
 export function describeLoginCode({ state, clock, medianClock }: ServerContext, code: LoginCode) {
   const is_over = !isUsable(state(), code, clock.elapsedMs, medianClock.nowMs());
   return { group_id: null, user_id: code.terms.user.id, is_over, is_login_code: true };
 }
 
-/** Answers `accept_invitation`. The caller is logged in already, as when `mt join` is run twice. */
+/** Handles `accept_invitation` with a login code. The caller is already logged in, as when `mt join` is run twice. */
 export function acceptLoginCode({ state }: ServerContext, actor: Actor, code: LoginCode) {
   if (requireSession(state(), actor).daemon.user !== code.terms.user) throw loginCodeOfAnother(code.terms.user.id);
   return { group_id: null };
 }
 
-/** A new code for an operator: the form for the log, and the form for its user. */
+/** Generates a login code, and returns its hashed form for the log and its text for the user. */
 export function generateLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedCode } {
   const generated = generateInvitation();
   const rank = ({ host }: Address): number => (isLoopback(host) ? 1 : 0);
@@ -104,7 +105,7 @@ export function generateLoginCode({ state, members, key }: ServerContext): { has
   };
 }
 
-/** The code's bearer knows that the account exists. */
+/** Rethrows BAD_CREDENTIALS as a wrong password, since the code's bearer knows that the account exists. */
 function explainWrongPassword(error: unknown): never {
   if (!isMtError(error, 'BAD_CREDENTIALS')) throw error;
   throw new MtError('BAD_CREDENTIALS', 'The password is wrong', 'The login code still works.');

@@ -8,7 +8,10 @@ import { fromHex, toHex } from '../../state/base/bytes.ts';
 import type { CodeVerdict } from '../../state/log/payloads.ts';
 import type { Caller, ServerContext } from './context.ts';
 
-/** The field of the log entry. It is absent without a code or an app. Call it behind a read barrier. */
+/**
+ * Checks a typed code, and returns the log entry's `code` field, which is absent without a code or an authenticator.
+ * Call it after a read barrier.
+ */
 export function verdictOn(
   { state, medianClock }: ServerContext,
   userId: string,
@@ -25,7 +28,10 @@ export function verdictOn(
   return { code: { kind: 'recovery', version, match: position === -1 ? null : position } };
 }
 
-/** A `catch` handler for a login. A release up to 0.6.0 cannot send a code, but its `mt join` and its page take a login code. */
+/**
+ * Returns a `catch` handler that suggests a login code to callers up to release 0.6.0. They cannot send a second
+ * factor, but their `mt join` and page accept a login code.
+ */
 export function adviseOldCaller(caller: Caller): (error: unknown) => never {
   return (error) => {
     if (caller.version() >= PROTOCOL_SINCE.secondFactor || !isMtError(error, 'SECOND_FACTOR_NEEDED')) throw error;

@@ -1,18 +1,18 @@
-// Hashes and checks passwords with scrypt (RFC 7914), in libuv's threads instead of on the event loop. Only a few run at a time, and
-// addresses take turns, so a flood of logins from one address keeps nobody else waiting. An unknown user takes as long as a wrong
+// Hashes and verifies passwords with scrypt (RFC 7914) on libuv's threads. Only a few jobs run at a time, round-robin
+// by address, so a flood of logins from one address delays nobody else. An unknown user takes as long as a wrong
 // password.
 //
-// A client repeats a call that is not answered within seconds. The repetition waits for the job that is queued already: if it added a new
-// one, a queue that once got that long would never empty again.
+// A client retries a call that gets no response within seconds. The retry joins the job that is already queued.
+// Otherwise a queue that once grew that long would never drain.
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import type { PasswordHash } from '../../state/log/types.ts';
 import { FairQueue } from './fair-queue.ts';
 
 /** OWASP's scrypt settings with N = 2^15: 32 MiB and some 60 ms each. Stored with each hash, so they can be raised later. */
 const COST = { n: 2 ** 15, r: 8, p: 1 } as const;
-/** Half of libuv's four threads: file and name lookups keep the others. */
+/** Concurrent jobs: half of libuv's four threads, leaving the others for file I/O and DNS. */
 const AT_ONCE = 2;
-/** Some ten seconds of work: later callers would give up waiting anyway. */
+/** Queued jobs: about ten seconds of work, after which callers would time out anyway. */
 const WAITING_MAX = 256;
 const HASH_SIZE = 32;
 const SALT_SIZE = 16;
@@ -24,7 +24,7 @@ interface Job {
 }
 
 interface Question {
-  /** The address or the known device that asks. */
+  /** The requesting address or known device, which selects the queue's lane. */
   readonly asker: string;
   /** The user or link whose password it is. */
   readonly subject: string;
@@ -37,7 +37,7 @@ export class Passwords {
   readonly #hashing = new Map<string, Promise<PasswordHash>>();
   readonly #verifying = new Map<string, Promise<boolean>>();
 
-  /** @throws MtError OVERLOADED when too many wait. */
+  /** Hashes a password with a new salt. @throws MtError OVERLOADED if the queue is full. */
   hash(password: string, { asker, subject }: Question): Promise<PasswordHash> {
     return shared(this.#hashing, [asker, subject, password], async () => {
       const salt = randomBytes(SALT_SIZE);
@@ -47,8 +47,9 @@ export class Passwords {
   }
 
   /**
-   * Also accepts the password with its accents composed or decomposed (NFC, NFD): systems and keyboards differ in that.
-   * @param stored null for an unknown user: false, after the same work. @throws MtError OVERLOADED
+   * Verifies a password, also in its NFC and NFD forms, since systems and keyboards differ.
+   * @param stored null for an unknown user, which gives false after the same work.
+   * @throws MtError OVERLOADED
    */
   verify(password: string, stored: PasswordHash | null, { asker, subject }: Question): Promise<boolean> {
     const { n, r, p, salt, hash } = stored ?? this.#nobody;

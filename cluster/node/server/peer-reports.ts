@@ -17,7 +17,10 @@ export class PeerReports {
     return this.#count;
   }
 
-  /** Whether the report is new. @throws MtError OVERLOADED if its reporter exceeds the rate limit. */
+  /**
+   * Records a report, and returns whether it is new.
+   * @throws MtError OVERLOADED if the reporter exceeds the rate limit.
+   */
   take(reporter: string, about: string, nowMs: number): boolean {
     const key = `${reporter} ${about}`;
     if (this.#seen.has(key)) return false;

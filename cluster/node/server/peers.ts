@@ -26,7 +26,7 @@ const reportPeer: Handler<'report_peer'> = async (context, caller, params, { tim
   const reporter = requireSession(state, { fingerprint: caller.fingerprint, session }).daemon.user.id;
   const file = findFile(state, { fingerprint: caller.fingerprint, session }, { group_id, file_name });
   if (!context.reports.take(reporter, `${fingerprint} ${group_id}/${file.file_name}`, Date.now())) return {};
-  /** False: it has gone meanwhile, or never was one. */
+  /** False if the peer has stopped sharing the file, or never shared it. */
   const source = isSharer(state, { group_id, file_name, user_id, fingerprint });
   context.log.warn(
     { user: user_id, fingerprint, group: group_id, file: file_name, source, reason, reporter, from: caller.remote },

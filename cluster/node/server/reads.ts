@@ -1,5 +1,5 @@
-// Answers the reads of a logged-in daemon. They see everything that was acknowledged before, on any tracker. cluster/state/queries/queries.ts
-// decides about the answers and about who may see them; this file signs the tickets.
+// Serves a logged-in daemon's reads. They see everything acknowledged before, on any tracker.
+// cluster/state/queries/queries.ts computes the results and checks access; this file signs the tickets.
 
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
@@ -45,7 +45,7 @@ type Read<P, R> = (
   call: Pick<CallContext, 'timeoutMs'>,
 ) => Promise<R>;
 
-/** A handler that answers from the state as `query` does. */
+/** Wraps a query in a handler that runs it after a read barrier. */
 function reading<P, R>(
   query: (state: State, actor: Actor, params: P, elapsedMs: number, nowMs: number) => R,
 ): Read<P & { session: string }, R> {
@@ -73,7 +73,7 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
   return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.missingPiecesOf, openOf);
 };
 
-/** As `reading`, for queries that ask what daemons really have. */
+/** Like `reading`, for queries that also need the damaged copies reported by heartbeats. */
 function counting<P, R>(
   query: (state: State, actor: Actor, params: P, missingPiecesOf: MissingPiecesOf, damagedIn: DamagedIn) => R,
 ): Read<P & { session: string }, R> {
@@ -85,7 +85,7 @@ function counting<P, R>(
   };
 }
 
-/** Converts a listing from columns to rows, unless the daemon asked for columns. */
+/** Converts a listing from columns to rows, unless the daemon requested columns. */
 function asAsked<F extends string, P, R extends object>(
   field: F,
   list: Read<P, { columns: Columns<R>; next: string | null }>,
@@ -137,8 +137,8 @@ const manifest: Handler<'get_manifest'> = async (context, caller, params, { time
 };
 
 /**
- * Renewing a lease needs no read barrier. Reporting an unknown session does: a restarted tracker has a stale state, and
- * its answer would log the daemon out permanently.
+ * Renews a daemon's lease. Only an unknown session needs a read barrier: a restarted tracker has a stale state, and its
+ * response would log the daemon out permanently.
  */
 const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeoutMs }) => {
   const { session, epoch, downloads, shortfalls = [], reach } = params;

@@ -12,9 +12,9 @@ import { listSnapshotEntries } from '../../state/rules/files/tree-snapshots.ts';
 import type { Handler, HandlerTable } from './context.ts';
 import { reading, withTimesFor } from './tree.ts';
 
-/** A few milliseconds. */
+/** Paths read per event loop turn: a few milliseconds. */
 const SLICE_PATHS = 2_000;
-/** A daemon asks another tracker after 3 s of silence, so a longer read answers "not yet". */
+/** How long a call waits before it responds "not yet". A daemon tries another tracker after 3 s. */
 const ANSWER_MS_MAX = 1_500;
 /** A finished read that nobody collects this soon is out of date. */
 const COLLECT_MS_MAX = 1_000;

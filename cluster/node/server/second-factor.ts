@@ -21,7 +21,7 @@ const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { ti
   await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
-  // It shows that the app has the secret, and a usable clock. The code of a repeated request may have aged.
+  // The first code proves that the app has the secret and a usable clock. A retry's code may have expired.
   const step = stepOfCode(secret, params.code, context.medianClock.nowMs());
   if (step === null && !isAnswered(context, request)) throw wrongAppCode("The new app's code");
   const ofOldApp = verdictOn(context, userId, params.otp);

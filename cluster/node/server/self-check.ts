@@ -1,7 +1,9 @@
-// Answers the questions of a daemon about itself (`mt doctor`): the clocks of the trackers, and whether its port can be reached from
-// outside. For the second, the tracker opens a connection to the daemon. So that nobody can use this to scan other computers, the
-// session must be the caller's, the address must be the one that it announces and that this connection comes from, only a few
-// connections are tried at once and rarely for each caller, and the answer says only whether the caller's own key answered.
+// Serves a daemon's self-checks (`mt doctor`): the trackers' clocks, and whether its port is reachable from outside,
+// for which the tracker dials it. To prevent scanning of other computers:
+// - the session must be the caller's;
+// - the address must be one that the caller announces and that this connection comes from;
+// - dials are limited in total and per caller;
+// - the response reveals only whether the caller's own key responded.
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -22,7 +24,7 @@ import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts'
 /** About the timeout of a peer's own dial. */
 const DIAL_MS_MAX = 3_000;
 const LOOKUP_MS_MAX = 1_000;
-/** Over all callers. */
+/** Concurrent dials across all callers. */
 const DIALS_AT_ONCE_MAX = 16;
 
 let dialsUnderWay = 0;
@@ -73,7 +75,10 @@ export const selfCheckHandlers: HandlerTable<'read_clocks' | 'dial_back'> = {
   dial_back: dialBack,
 };
 
-/** @param remote the address group that the caller's connection comes from. */
+/**
+ * Dials an address if it belongs to the caller, and returns the verdict.
+ * @param remote the address group of the caller's connection.
+ */
 export async function tryAddress(address: Address, remote: string, fingerprint: string): Promise<Verdict> {
   if (isLookingUp && !isIP(address.host)) return { verdict: 'not_tried', why: 'the tracker is busy' };
   const found = await resolve(address.host);

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEALTH_AGE_MS_MAX, type Health, unknownHealth } from '../../../codec/tracker/health.ts';
 
-/** Reading it starts a program, so however many operators ask, it is not read more often. */
+/** The least interval between two reads of the health, each of which starts a program. */
 const FRESH_MS = 10_000;
-/** Up to this age it is returned at once, and read again for the next caller. */
+/** Up to this age, the cached health is returned at once and refreshed in the background. */
 const USABLE_MS = 45_000;
 const WAIT_MS_MAX = 5_000;
 
@@ -31,7 +31,7 @@ export class ServerHealth {
     return this.#since(this.#last?.at ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** A clock that was set back makes nothing fresh. */
+  /** Returns the absolute time since `atMs`, so that setting the clock back makes nothing fresh. */
   #since(atMs: number): number {
     return Math.abs(this.#nowMs() - atMs);
   }

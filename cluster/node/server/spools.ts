@@ -51,7 +51,7 @@ const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, para
   return proposeAs(context.engine, requester, 'link_upload', payload, { timeoutMs, manifest });
 };
 
-/** Until then, a tracker of the cluster may not know the fields. */
+/** Reports whether the log rules allow an upload's newer fields, which an older tracker would not know. */
 function hasUploadNames({ state }: ServerContext): boolean {
   return state().version >= RULES_SINCE.uploadNames;
 }
@@ -64,7 +64,10 @@ export function attach(bytes: Uint8Array) {
   return { content, manifest: { hash, bytes } };
 }
 
-/** Keeps keys without a spool from filling the log. */
+/**
+ * Returns a handler that logs a spool command. Keys without a spool are refused first, so that they cannot fill the
+ * log.
+ */
 function logged<T extends keyof typeof spoolPayloads>(type: T): Handler<T> {
   const handler: Handler<keyof typeof spoolPayloads> = async (context, { fingerprint }, params, { timeoutMs }) => {
     const { request, ...payload } = params;

@@ -22,7 +22,7 @@ const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, para
   return proposeAs(context.engine, { request, session: null, fingerprint }, 'store_login', payload, { timeoutMs });
 };
 
-/** The names are added here, because the state stores each reply. */
+/** Logs `store_group`. The names of the store's only copies are added here, to keep them out of the stored reply. */
 const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, session, ...payload } = params;
   await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);

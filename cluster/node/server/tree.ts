@@ -57,7 +57,10 @@ const commit: Handler<'commit'> = async (
   return result;
 };
 
-/** The state counts damaged copies (leases.ts) as whole, so an eviction without proof asks for one more holder for each. */
+/**
+ * Requires one more holder for each damaged copy (leases.ts) in evictions without proof, since the state counts those
+ * as complete.
+ */
 function withoutDamaged(
   { state, leases }: ServerContext,
   { fingerprint }: Caller,
@@ -90,7 +93,7 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
   };
 }
 
-/** Daemons of earlier releases refuse a time before 1970. */
+/** Clamps modification times before 1970 to 0 for older daemons, which refuse them. */
 export function withTimesFor<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
   if (caller.version() >= PROTOCOL_SINCE.freshProof) return rows;
   return rows.map((row) => (row.mtime_ms !== null && row.mtime_ms < 0 ? { ...row, mtime_ms: 0 } : row));
