@@ -1,5 +1,6 @@
-// Automatic locks: in a team group, a document is locked while LibreOffice (`.~lock.NAME#`) or Microsoft Office (`~$NAME`) has a lock file
-// beside it. The lock is short and is renewed, so it also ends when this computer goes away.
+// Automatic locks: in a team group, a document is locked while LibreOffice (`.~lock.NAME#`) or Microsoft Office
+// (`~$NAME`) has a lock file beside it. The lock is short and is renewed, so it also expires when this computer goes
+// offline.
 
 import { hostname, userInfo } from 'node:os';
 import type { Logger } from 'pino';
@@ -17,18 +18,21 @@ import { publishFile } from './sync-file.ts';
 
 const TTL_MS = 15 * 60_000;
 const RENEW_MS = TTL_MS / 3;
-/** Between two searches for a process that has the document open. */
+/** The pause between two searches for a process that has the document open. */
 const PROBE_MS = 4_000;
 /** After a lock file appears, this many searches are made without that pause. */
 const FIRST_PROBES = 10;
-/** A program may close a document for a moment while it saves. */
+/**
+ * Consecutive searches without a process, after which a lock file counts as abandoned. A program may close a document
+ * for a moment while it saves.
+ */
 const MISSES_MAX = 2;
 /** If no process is ever seen with the document, its lock file counts for this long after the last change of either. */
 const UNSEEN_MS_MAX = LOCK_HOURS_DEFAULT * HOUR_MS;
 const LOCK_FILE_BYTES_MAX = 1_024;
 const PUBLISH_MS_MAX = 10_000;
 const IGNORED_ROWS_MAX = 100_000;
-/** Between two attempts to tell which of several documents a lock file stands for. */
+/** The pause between two attempts to determine which of several documents a lock file belongs to. */
 const RESOLVE_MS = 1_000;
 
 export class OfficeLocks {
@@ -90,7 +94,7 @@ export class OfficeLocks {
     await this.#engine.store({ documents });
   }
 
-  /** The group's files that have a lock file here. */
+  /** Returns the group's files that have a lock file here. */
   #findOpen(known: readonly OfficeDocument[]): OfficeDocument[] {
     const { view } = this.#engine;
     const { rows: trees, policy } = view;
@@ -150,7 +154,10 @@ export class OfficeLocks {
     return isAbandoned ? { ...document, isAbandoned } : document;
   }
 
-  /** The handles of another user, or of a program that comes through Samba, may be hidden. */
+  /**
+   * Reports whether this account on this computer wrote the lock file. The handles of another user, or of a program
+   * that comes through Samba, may be hidden.
+   */
   #isOwn(lockFile: string): boolean {
     const isOwn = (): boolean => {
       const text = Buffer.from(this.#engine.view.readHead(lockFile, LOCK_FILE_BYTES_MAX)).toString();
@@ -167,7 +174,7 @@ export class OfficeLocks {
     if (ageMs < RENEW_MS || !remote || !view.policy.mayEdit(remote)) return document;
     const group_id = record.groupId;
     if (ageMs < TTL_MS) {
-      // A lock that has ended before its time was ended by a person, so it is not taken again.
+      // A lock that is gone before its expiry was released by a person, so it is not taken again.
       const locks = await this.#client.listAll('list_locks', { group_id }, { signal });
       const isHeld = locks.some((lock) => lock.path === path && lock.user_id === record.userId);
       if (!isHeld) return { ...document, lockedAtMs: 0, isAbandoned: true };

@@ -1,4 +1,4 @@
-// What the engine needs of time. Its timers only debounce, retry and expire.
+// The engine's interface to time. Its timers only debounce, retry and expire.
 
 export interface Timer {
   cancel(): void;
@@ -7,13 +7,13 @@ export interface Timer {
 export interface Clock {
   /** Unix ms, to compare with the times of files. */
   wallMs(): number;
-  /** Unix ms by a clock that is surely not ahead. Only this one expires anything. */
+  /** Returns Unix ms by a clock that is certainly not ahead. Only this clock expires anything. */
   surelyMs(): number;
   monotonicMs(): number;
-  /** Whether the engine has run long enough that it should let other work run. */
+  /** Reports whether the engine has run long enough that it should let other work run. */
   isSliceOver(): boolean;
   /** Lets other work run. */
   pause(): Promise<void>;
-  /** @param atMs on the monotonic clock. */
+  /** Starts a timer. @param atMs on the monotonic clock. */
   at(atMs: number, run: () => void): Timer;
 }

@@ -1,17 +1,19 @@
-// What the engine needs of a file system. disk/real-disk.ts implements it with system calls, and the simulator in memory.
+// The engine's interface to a file system. disk/real-disk.ts implements it with system calls, and the simulator in
+// memory.
 //
-// Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a symlink. Calls are synchronous
-// where possible, so that a check and the step that depends on it are adjacent. Failures are NodeJS.ErrnoException.
+// Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a
+// symlink. Calls are synchronous where possible, so that a check and the step that depends on it are adjacent. Failures
+// are NodeJS.ErrnoException.
 import { type Local, NO_LOCAL } from '../core/entries.ts';
 
 export interface Stat {
   readonly kind: 'file' | 'directory' | 'link' | 'other';
-  /** Decimal, as are the times in Unix ns. */
+  /** A decimal string, like the times, which are Unix ns. */
   readonly inode: string;
   readonly size: number;
   readonly mtime: string;
   readonly ctime: string;
-  /** '' if the file system has none. */
+  /** The birth time; '' if the file system has none. */
   readonly birth: string;
   /** Permission bits. */
   readonly mode: number;
@@ -28,14 +30,14 @@ export interface Attributes {
 }
 
 export interface OpenHandles {
-  /** How other programs have the file at this path open. `isLocked`: one holds a write lock on it. */
+  /** Returns how other programs have the file at this path open. `isLocked`: one holds a write lock on it. */
   find(path: string): { readonly isWriting: boolean; readonly isLocked: boolean } | null;
   /** False: the handles of some processes are hidden, such as another user's. */
   readonly isComplete: boolean;
 }
 
 export interface DiskSpace {
-  /** null: the file system does not tell. */
+  /** null: the file system does not report it. */
   readonly capacityBytes: number | null;
   readonly freeBytes: number;
   /** What a folder leaves free beyond its own reserve, because `mt server` uses this disk too. */
@@ -45,9 +47,9 @@ export interface DiskSpace {
 }
 
 export interface FlushListener {
-  /** The whole disk was flushed instead of each path. */
+  /** Called when the whole disk was flushed instead of each path. */
   onWhole(): void;
-  /** This file's bytes could not be written. The flush then throws. */
+  /** Called when this file's bytes could not be written. The flush then throws. */
   onFailed(file: Stat): void;
 }
 
@@ -59,53 +61,57 @@ export interface Disk {
   readonly events: 'exact' | 'lossy' | 'coarse' | 'none';
   /** The kernel has refused a watch. */
   readonly isAtWatchLimit: boolean;
-  /** Its entries may have other inodes after a restart. */
+  /** The disk's entries may have other inodes after a restart. */
   readonly mayRenumber: boolean;
 
   /** The name of another product that seems to sync the root too. */
   readonly otherSync?: string | null;
 
-  /** Whether a directory above the root has a `.git`. */
+  /** Reports whether a directory above the root has a `.git`. */
   isBelowGitRoot?(): boolean;
   /** Opens the root. Later calls throw RootChanged if another directory takes its place. @throws MtError */
   open(): Promise<void>;
   /** Closes all handles, which would keep a volume busy or lead into a directory that was moved. The next call opens them again. */
   release(): void;
 
-  /** null if nothing is there. */
+  /** Returns an entry's metadata, or null if nothing is there. */
   stat(path: string): Stat | null;
   list(path: string): string[];
   read(path: string): Uint8Array;
   readSymlink(path: string): string;
   space(): DiskSpace;
-  /** The files at any depth below a directory, with the disk space that each takes. */
+  /** Returns the files at any depth below a directory, with the disk space that each takes. */
   filesBelow(path: string): { name: string; bytes: number }[];
-  /** '' unless the directory is a mount point; else it identifies the mounted volume. */
+  /** Returns the identity of the volume mounted at this directory; '' unless it is a mount point. */
   volumeOf(path: string): string;
-  /** The encoded manifest of a large file, computed in other threads. */
+  /** Returns the encoded manifest of a large file, computed in other threads. */
   hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array>;
-  /** Likewise of a bundle. @param tree the directory's index (disk/tree/tree-index.ts). */
+  /** Returns the encoded manifest of a bundle. @param tree the directory's index (disk/tree/tree-index.ts). */
   hashBundle(path: string, tree: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
-  /** At most the first `size` bytes of a file. */
+  /** Reads at most the first `size` bytes of a file. */
   readHead(path: string, size: number): Uint8Array;
-  /** The entry and everything below it, whatever their names. What cannot be read is left out. */
+  /** Stats the entry and everything below it, whatever their names. What cannot be read is left out. */
   statsBelow(path: string): Stat[];
-  /** The files that other programs have open now; null if this system does not show them. */
+  /** Returns the files that other programs have open now; null if this system does not show them. */
   openHandles(): OpenHandles | null;
   /**
-   * Whether a program has the file open for writing; null if this system does not show that. Cheaper than `openHandles`, and never fails.
+   * Reports whether a program has the file open for writing; null if this system does not show that. Cheaper than
+   * `openHandles`, and never fails.
    * @param mayBeLate a program that has opened it within the last second may be missed.
    */
   hasWriter(path: string, mayBeLate?: boolean): boolean | null;
 
-  /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
+  /**
+   * Reports whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves
+   * nothing there.
+   */
   keepsName(directory: string, name: string): boolean;
-  /** @param modeMax it gets no permission bit beyond these. */
+  /** Creates a directory. @param modeMax it gets no permission bit beyond these. */
   makeDirectory(path: string, modeMax?: number): void;
   makeSymlink(path: string, target: string): void;
   /** Creates a new file. */
   write(path: string, bytes: Uint8Array, attributes?: Attributes): void;
-  /** Does as much as the disk supports. */
+  /** Sets a file's mtime and mode, as far as the disk supports them. */
   setAttributes(path: string, attributes: Attributes): void;
   /** Sets a file's permission bits. Windows takes only whether it is writable. */
   setMode(path: string, mode: number): void;
@@ -114,17 +120,18 @@ export interface Disk {
    * that directory. It may get another inode. @param isUpdate it keeps its mode.
    */
   inheritAccess(staged: string, path: string, isUpdate: boolean): void;
-  /** Closes a directory to other users, as far as the disk supports that. */
+  /** Removes other users' access to a directory, as far as the disk supports that. */
   makePrivate(path: string): void;
-  /** Replaces a file at `to`. */
+  /** Renames an entry, replacing any file at `to`. */
   rename(from: string, to: string): void;
   /** Creates a durable copy of a file, with its mode and mtime. */
   copy(from: string, to: string): void;
   /** Creates a private copy of a file's bytes in the background, as a reflink where the disk can. It is not durable. */
   clone(from: string, to: string, signal: AbortSignal): Promise<void>;
   /**
-   * Gives a file a second name; EEXIST if that is taken.
-   * @param isSilent the caller needs no event for the new name. @returns false if this disk cannot.
+   * Creates a hard link; EEXIST if the name is taken.
+   * @param isSilent the caller needs no event for the new name.
+   * @returns false if this disk cannot.
    */
   hardLink(from: string, to: string, isSilent?: boolean): boolean;
   unlink(path: string): void;
@@ -136,15 +143,18 @@ export interface Disk {
   /** Creates or overwrites a short file in place, durably. */
   overwrite(path: string, bytes: Uint8Array): Promise<void>;
 
-  /** Asks for events about the entries of the directory that is at this path now. */
+  /** Subscribes to events about the entries of the directory that is at this path now. */
   watch(path: string): void;
   unwatch(path: string, withDescendants?: boolean): void;
 }
 
-/** The folder's root or marker is not the expected one. The round ends, and the next one finds out what is there. */
+/**
+ * Thrown when the folder's root or marker is not the expected one. The round ends, and the next one finds out what is
+ * there.
+ */
 export class RootChanged extends Error {}
 
-/** The disk is not as the last scan saw it at `path`. */
+/** Thrown when the disk is not as the last scan saw it at `path`. */
 export class StaleScan extends Error {
   readonly path: string;
 
@@ -168,7 +178,7 @@ export function symlinkEntry({ inode }: Stat, target: string): Local {
 
 type Stamp = Pick<Stat, 'inode' | 'size' | 'mtime' | 'ctime' | 'executable'> & { readonly kind: string };
 
-/** Whether two observations are of the same unmodified file. */
+/** Reports whether two observations are of the same unmodified file. */
 export function hasStamp(a: Stamp | null | undefined, b: Stamp): boolean {
   if (a?.kind !== 'file' || b.kind !== 'file') return false;
   return (

@@ -5,12 +5,12 @@ import type { Commit, CommitResult, Cursor, treeReads } from '../../../codec/tra
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { Content } from '../core/keeper-plan.ts';
 
-/** Listing is work for the trackers too: the pause after one is 20 s for 100,000 versions. */
+/** The pause after a listing for each version, which limits the trackers' load: 20 s for 100,000 versions. */
 export const PAUSE_MS_PER_VERSION = 0.2;
 
 /** One version of a file, with its numbers of copies. */
 export interface Listed extends Omit<Content, 'here'> {
-  /** Hex. */
+  /** The manifest hash in hex. */
   readonly hash: string;
   readonly keepersOnline: number;
   /** The trackers count this daemon as a copy. */
@@ -20,9 +20,9 @@ export interface Listed extends Omit<Content, 'here'> {
 export type Devices = Result<typeof treeReads, 'list_devices'>;
 
 export interface FolderTrackers {
-  /** The cluster's id; null while no tracker is connected. */
+  /** Returns the cluster's id; null while no tracker is connected. */
   epoch(): string | null;
-  /** A version that no daemon has in full is not listed. */
+  /** Lists the versions of the group's files in pages. A version that no daemon has in full is not listed. */
   listVersions(): AsyncIterable<Listed[]>;
   changes(position: {
     since: number;
@@ -31,16 +31,16 @@ export interface FolderTrackers {
     whole_move?: boolean;
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
-  /** What the trackers have of this folder's last commit; null if only a commit can tell. */
+  /** Returns what the trackers have of this folder's last commit; null if only a commit can determine that. */
   checkFolder(id: string): Promise<Result<typeof treeReads, 'check_folder'>['folder']>;
   checkPast(
     items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number; began?: number }[],
   ): Promise<readonly boolean[]>;
-  /** The group's revision at a time of the trackers' clock; 0 if their history does not cover that time. */
+  /** Returns the group's revision at a time of the trackers' clock; 0 if their history does not cover that time. */
   revisionAt(atMs: number): Promise<number>;
-  /** Only for a group that has had a purge. */
+  /** Queries which of these contents were purged. Call it only for a group that has had a purge. */
   checkPurged(items: readonly PurgeItem[], isByMark?: boolean): Promise<readonly PurgeVerdict[]>;
-  /** Of the group's links that have not ended. */
+  /** Returns the ids of the group's active public links. */
   listLinkIds(): Promise<ReadonlySet<string>>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }

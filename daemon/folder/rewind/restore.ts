@@ -19,7 +19,7 @@ interface Restored {
   readonly movedTo?: string | undefined;
 }
 
-/** For one group. All calls throw MtError. */
+/** The tracker calls of a restore, for one group. All calls throw MtError. */
 export interface RestoreTrackers extends Reverter {
   deleted(
     path: string,
@@ -33,7 +33,7 @@ export interface RestoreTrackers extends Reverter {
   restoreVersion(path: string, version: number): Promise<unknown>;
 }
 
-/** @param path '' for the whole group. */
+/** Lists what was deleted at or below a path. @param path '' for the whole group. */
 export async function listDeleted(trackers: Pick<RestoreTrackers, 'deleted'>, path: string): Promise<Deleted[]> {
   const deleted: Deleted[] = [];
   let from: string | null = null;
@@ -45,7 +45,7 @@ export async function listDeleted(trackers: Pick<RestoreTrackers, 'deleted'>, pa
   return deleted;
 }
 
-/** Everything that was deleted in a directory; if there is nothing, the entry that had its name. */
+/** Restores everything that was deleted in a directory; if there is nothing, the entry that had its name. */
 export async function restoreDirectory(trackers: RestoreTrackers, path: string): Promise<Restored> {
   const deleted = await listDeleted(trackers, path);
   if (deleted.length === 0)
@@ -54,7 +54,7 @@ export async function restoreDirectory(trackers: RestoreTrackers, path: string):
   return restore(trackers, below.length > 0 ? below : deleted);
 }
 
-/** A refusal does not keep the other entries from coming back. */
+/** Restores these deleted entries. A refusal does not keep the other entries from coming back. */
 export async function restore(trackers: RestoreTrackers, deleted: readonly Deleted[]): Promise<Restored> {
   const refusals = new Map<Deleted, MtError>();
   // Where one name was a file and at another time a directory, the later one comes back.

@@ -2,17 +2,23 @@
 import { REVERTS_MAX, type Revert } from '../../../codec/tracker/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
 
-/** A revert costs a tracker twice as much as a commit's step, and a command is applied in one turn. */
+/**
+ * Reverts in one command. A revert costs a tracker twice as much as a commit's step, and a command is applied without
+ * yielding.
+ */
 const REVERTS_AT_ONCE = REVERTS_MAX / 2;
-/** A revert without its paths. */
+/** The encoded size of a revert without its paths. */
 const REVERT_BYTES_MAX = 112;
 
 export interface Reverter {
-  /** For one group. @throws MtError */
+  /** Applies reverts to the group. @throws MtError */
   revert(reverts: Revert[]): Promise<{ refused: readonly { index: number; reason: string }[] }>;
 }
 
-/** Yields the items that the trackers refuse. A caller that stops reading sends no further batch. */
+/**
+ * Sends reverts in batches, and yields the items that the trackers refuse. A caller that stops reading sends no further
+ * batch.
+ */
 export async function* sendReverts<T>(
   trackers: Reverter,
   items: readonly T[],

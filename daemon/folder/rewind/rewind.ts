@@ -22,7 +22,7 @@ export interface RewindRequest {
 
 type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry?: true };
 
-/** For one group. All calls throw MtError. */
+/** The tracker calls of a rewind, for one group. All calls throw MtError. */
 export interface RewindTrackers extends Reverter {
   resolve(
     moment: Moment,
@@ -74,7 +74,10 @@ function leftBy({ unavailable, skipped }: RewindPlan) {
   return { unavailable: [...unavailable], skipped: [...skipped] };
 }
 
-/** The same before and after directories have moved back: the path that is restored, or the id of what is removed. */
+/**
+ * Returns a key that is the same before and after directories have moved back: the path that is restored, or the id of
+ * what is removed.
+ */
 function keyOf({ path, now, before }: Difference): string | number {
   return before === null ? now!.id : path;
 }

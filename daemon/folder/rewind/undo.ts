@@ -4,7 +4,7 @@ import type { UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
 import { refusalOf } from './restore.ts';
 import type { Reverter } from './reverts.ts';
 
-/** @throws MtError if the log refuses it; then nothing has changed. */
+/** Sends the planned revert. @throws MtError if the log refuses it; then nothing has changed. */
 export async function undo(trackers: Reverter, { revert }: UndoPlan): Promise<void> {
   const [refusal] = (await trackers.revert([revert])).refused;
   const { path } = revert.from ?? revert;

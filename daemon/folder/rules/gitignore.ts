@@ -6,7 +6,10 @@ import { decodeText, LINE_BREAK, withoutMark } from '../../../codec/text/typed-t
 import { Matcher } from './matcher.ts';
 
 export const GITIGNORE = '.gitignore';
-/** Every path is tested against every line, and any member may write the file. Real ones have a few KiB. */
+/**
+ * The largest .gitignore that is applied whole. Every path is tested against every line, and any member may write the
+ * file. Real ones have a few KiB.
+ */
 export const GITIGNORE_BYTES_MAX = 128 * 1024;
 
 /** The patterns of the `.gitignore` in a directory. The same list is returned until the file changes. */
@@ -35,7 +38,11 @@ const STRAY_LETTER =
 /** In the bytes of a UTF-16 file, a single-byte line break of Windows, or such a last line. A few Chinese names look like the latter, and need a line break. */
 const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
 
-/** @param bytes at least one more than GITIGNORE_BYTES_MAX if the file is longer. @param ignoresCase its disk does. */
+/**
+ * Parses a .gitignore into patterns.
+ * @param bytes at least one more than GITIGNORE_BYTES_MAX if the file is longer.
+ * @param ignoresCase the file's disk ignores case.
+ */
 export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
   const isLong = bytes.length > GITIGNORE_BYTES_MAX;
   const text = decodeText(Buffer.from(bytes.subarray(0, GITIGNORE_BYTES_MAX)));
@@ -49,7 +56,7 @@ export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[]
   return isLong ? withFlaw(patterns, 'long') : isMixed ? withFlaw(patterns, 'mixed') : patterns;
 }
 
-/** Whether single bytes were appended to UTF-16. They decode to other letters, and their line feed is lost. */
+/** Reports whether single bytes were appended to UTF-16. They decode to other letters, and their line feed is lost. */
 function hasNarrowText(bytes: Uint8Array, text: string): boolean {
   if (!bytes.includes(0)) return false;
   return bytes.length % 2 === 1 || STRAY_LETTER.test(text) || NARROW_LINE.test(Buffer.from(bytes).toString('latin1'));
@@ -63,17 +70,17 @@ export function flawOf(patterns: readonly string[] | undefined): Flaw | null {
   return patterns?.[0]?.startsWith(FLAW_LINE) ? (patterns[0].slice(FLAW_LINE.length) as Flaw) : null;
 }
 
-/** As in `src/.gitignore cannot be applied whole, because it cannot be read`. */
+/** Formats a flaw, as in `src/.gitignore cannot be applied whole, because it cannot be read`. */
 export function describeFlaw(directory: string, flaw: Flaw): string {
   return `${join(directory, GITIGNORE)} cannot be applied whole, because ${FLAWS[flaw]}`;
 }
 
-/** A line as the status names it: `*.o (src/.gitignore)`. */
+/** Formats a line as the status names it: `*.o (src/.gitignore)`. */
 export function describeLine(directory: string, line: string): string {
   return `${line} (${join(directory, GITIGNORE)})`;
 }
 
-/** The rule that ignores the path's last level. */
+/** Returns the rule that ignores the path's last level. */
 export function gitignoreRuleOf(lookup: GitignoreLookup, path: string, isDirectory: boolean): string | null {
   for (let directory = path; directory !== ''; ) {
     directory = parentOf(directory);
@@ -88,7 +95,7 @@ export function gitignoreRuleOf(lookup: GitignoreLookup, path: string, isDirecto
   return null;
 }
 
-/** A file's patterns, written as they would be at the top of the folder. */
+/** Returns a file's patterns, written as they would be at the top of the folder. */
 export function listGitignore(directory: string, patterns: readonly string[]): IgnoreRule[] {
   const prefix = directory.replaceAll(/[\\*?[]/g, '\\$&');
   return patterns

@@ -25,7 +25,7 @@ export interface Inheritance {
   readonly localNegations: readonly string[];
 }
 
-/** An active, ended or removed folder. */
+/** An active, inactive or removed folder from which another can inherit. */
 export interface InheritanceSource extends Inheritance {
   readonly path: string;
   /** Decimal. */
@@ -37,8 +37,9 @@ type Place = Pick<InheritanceSource, 'path' | 'inode'>;
 type GroupRules = Pick<GroupSettings, 'team' | 'rules'>;
 
 /**
- * All folders of a group have the same local rules, unless a release before 0.5.0 has set them. Then only one folder's `!` rules count,
- * and an ended folder elsewhere counts only if none is active: it may have a rule that the user has removed since. Its `!` rules never count.
+ * Returns what a folder in this directory inherits. All folders of a group have the same local rules, unless a release
+ * before 0.5.0 has set them. Then only one folder's `!` rules count, and an inactive folder elsewhere counts only if
+ * none is active: it may have a rule that the user has removed since. Its `!` rules never count.
  */
 export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): Inheritance {
   const isHere = ({ path, inode }: Place): boolean => path === place.path || inode === place.inode;
@@ -59,12 +60,16 @@ export function inheritanceAt(place: Place, all: readonly InheritanceSource[]): 
   };
 }
 
-/** The paths that stay private because a rule has covered them, such as `site/.env` after the rename of `site`. */
+/**
+ * Returns the paths that stay private because a rule has covered them, such as `site/.env` after the rename of `site`.
+ */
 export function privatePathsOf({ records }: Inheritance): Set<string> {
   return new Set(records.flatMap(({ kind, path, isOfRule }) => (kind === INHERITED_MARK && isOfRule ? path : [])));
 }
 
-/** For a folder whose `known` settings are from another log, or of an earlier group of that name. */
+/**
+ * Returns the kept rules for a folder whose `known` settings are from another log, or of an earlier group of that name.
+ */
 export function keepFormerRules(kept: KeptRules, known: GroupRules, present: GroupRules): KeptRules {
   const hidden = present.team && !known.team ? ['.*'] : [];
   return keepLostRules(kept, [...hidden, ...known.rules], present.rules);

@@ -8,7 +8,11 @@ export type KeptRules = readonly (readonly string[])[];
 
 const isNegation = (rule: string): boolean => rule.startsWith('!');
 
-/** @param known the group's rules as the folder last read them. @param restored those of the other log. */
+/**
+ * Returns `kept` with one more list, for the rules that a restore has lost.
+ * @param known the group's rules as the folder last read them.
+ * @param restored those of the other log.
+ */
 export function keepLostRules(kept: KeptRules, known: readonly string[], restored: readonly string[]): KeptRules {
   const places = new Map(restored.map((rule, index) => [rule, index]));
   const lost: string[] = [];
@@ -31,12 +35,12 @@ export function withoutRules(kept: KeptRules, removed: readonly string[]): KeptR
   return tidy(kept.map((list) => list.filter((rule) => !removed.includes(rule))));
 }
 
-/** The patterns, each once, without `--gitignore on`. */
+/** Returns the patterns, each once, without `--gitignore on`. */
 export function patternsOf(kept: KeptRules): string[] {
   return [...new Set(kept.flat())].filter((rule) => rule !== GITIGNORE_DIRECTIVE);
 }
 
-/** The status's note; null if nothing is kept. */
+/** Returns the status note about kept rules; null if there are none. */
 export function describeKeptRules(kept: KeptRules, groupId: string): string | null {
   const patterns = patternsOf(kept).filter((rule) => !isNegation(rule));
   const words = patterns.map((rule) => shellWord(rule)).join(' ');

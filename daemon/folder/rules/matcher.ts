@@ -1,9 +1,9 @@
-// One list of patterns in .gitignore syntax. It judges only a path's last level, so that the caller can combine several lists level by
-// level: one list may ignore a directory that another one includes again.
+// One list of patterns in .gitignore syntax. It matches only a path's last level, so that the caller can combine
+// several lists level by level: one list may ignore a directory that another one includes again.
 import ignore, { type Ignore } from 'ignore';
 import { getOrInsert } from '../../../codec/maps.ts';
 
-/** The library caches every path that it has seen. */
+/** The number of lookups after which the matchers are rebuilt. The library caches every path that it has seen. */
 const CACHED_PATHS_MAX = 1_000;
 
 /** The pattern that ignores the path. false: a `!` pattern includes it. null: no pattern matches. */
@@ -12,11 +12,11 @@ export type Verdict = string | false | null;
 export class Matcher {
   readonly #patterns: readonly string[];
   readonly #ignoresCase: boolean;
-  /** By the number of a path's ancestors. */
+  /** The library's matchers, by the number of a path's ancestors. */
   readonly #byDepth = new Map<number, Ignore>();
   #compiled: Ignore | null = null;
   #cachedCount = 0;
-  /** The scanner asks about an ignored path again when it marks it. */
+  /** Caches the last result, because the scanner matches an ignored path again when it marks it. */
   #latest: { readonly path: string; readonly isDirectory: boolean; readonly verdict: Verdict } | null = null;
 
   constructor(patterns: readonly string[], ignoresCase = false) {
@@ -33,7 +33,10 @@ export class Matcher {
     return this.#latest.verdict;
   }
 
-  /** The library gives a path the verdict of an ignored ancestor, so all ancestors are included first. */
+  /**
+   * Returns the matcher for paths of this depth. The library gives a path the verdict of an ignored ancestor, so all
+   * ancestors are included first.
+   */
   #at(depth: number): Ignore {
     return getOrInsert(this.#byDepth, depth, () => {
       this.#compiled ??= empty(this.#ignoresCase).add(this.#patterns);
@@ -43,14 +46,14 @@ export class Matcher {
   }
 }
 
-/** Tests paths and their ancestors against one pattern alone. */
+/** Returns a function that tests paths and their ancestors against one pattern alone. */
 export function patternMatcher(pattern: string): (path: string, isDirectory: boolean) => boolean {
   const matcher = new Matcher([pattern]);
   return (path, isDirectory) =>
     firstOfLevels(path, isDirectory, (...level) => matcher.judge(...level) || null) !== null;
 }
 
-/** The first result for the path's ancestors, outermost first, and then for the path. */
+/** Returns the first result for the path's ancestors, outermost first, and then for the path. */
 export function firstOfLevels<T>(
   path: string,
   isDirectory: boolean,

@@ -16,7 +16,7 @@ export function matches(pattern: string, path: string, isDirectory: boolean): bo
   return Boolean(getOrInsert(matchers, pattern, () => new Matcher([pattern])).judge(path, isDirectory));
 }
 
-/** Whether the pattern may match below the directory, because of that directory's path. */
+/** Reports whether the pattern may match below the directory, because of that directory's path. */
 export function reachesInto(pattern: string, directory: string): boolean {
   const levels = levelsOf(pattern);
   return levels.slice(0, -1).some((_, last) => {
@@ -25,7 +25,7 @@ export function reachesInto(pattern: string, directory: string): boolean {
   });
 }
 
-/** The directory names that the pattern spells out. None of them leads out of its parent. */
+/** Returns the directory names that the pattern spells out. None of them leads out of its parent. */
 export function directoryNamesIn(pattern: string): string[] {
   return levelsOf(pattern)
     .slice(0, -1)

@@ -1,7 +1,10 @@
-// Which of a directory's names stands for each name of the trees, which are NFC whatever the disk is.
+// Decides which of a directory's names stands for each name of the trees, which are NFC whatever the disk is.
 import { isAscii } from '../../../codec/group-path.ts';
 
-/** By the name in the trees, the name on the disk. Of two names with one NFC form, the loser keeps its own spelling as its key. */
+/**
+ * Maps each name in the trees to its name on the disk. Of two names with one NFC form, the loser keeps its own spelling
+ * as its key.
+ */
 export function resolveNames(names: readonly string[]): Map<string, string> {
   const resolved = new Map<string, string>();
   const decomposed: string[] = [];

@@ -53,14 +53,14 @@ export class FolderScrub implements ScrubSource {
     this.#parts = parts;
   }
 
-  /** In every folder that has it. */
+  /** Scrubs a file now, in every folder that has it. */
   async scrubNow(ref: FileRef, call: ScrubCall): Promise<Scrubbed | null> {
     const deadlineMs = performance.now() + EDIT_MS_MAX;
     for (;;) {
       const files = this.#parts.folders.files.named(ref);
       const found = await this.#scrubEach(files, call);
       if (found || files.length === 0) return found;
-      // An edit in a folder is no damage. Once it is published, that version is checked.
+      // An edit in a folder is not damage. Once it is published, that version is checked.
       const { folder, row } = files[0]!;
       const isSyncing = folder.record.isActive && !folder.view.failure && row.state !== 'problem';
       if (!isSyncing || performance.now() > deadlineMs) throw notIntact(files[0]!);
@@ -113,7 +113,10 @@ export class FolderScrub implements ScrubSource {
     return done ? null : value;
   }
 
-  /** @returns the worst result; null if no file is as its folder last synced it. */
+  /**
+   * Scrubs the unchanged ones among these files.
+   * @returns the worst result; null if no file is as its folder last synced it.
+   */
   async #scrubEach(files: readonly FolderFile[], call: ScrubCall): Promise<Scrubbed | null> {
     let worst: Scrubbed | null = null;
     for (const file of files.filter(({ row }) => isIntact(row))) {
@@ -197,7 +200,10 @@ function nextPass({ previousAtMs }: ScrubCursor): ScrubCursor {
   return { beganAtMs: Date.now(), previousAtMs, after: '' };
 }
 
-/** When the whole file was last read, at the earliest: by the latest finished pass, or when it was hashed after its last change. */
+/**
+ * Returns when the whole file was last read, at the earliest: by the latest finished pass, or when it was hashed after
+ * its last change.
+ */
 function checkedAtMs({ local }: Row, cursor: ScrubCursor | undefined): number {
   const changedAtMs = local!.kind === 'file' ? Number(local!.ctime.slice(0, -6)) : 0;
   return Math.max(cursor?.previousAtMs ?? 0, changedAtMs || 0);

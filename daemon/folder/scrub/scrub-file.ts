@@ -8,7 +8,12 @@ import { errnoOf } from '../ports/disk.ts';
 import { type FolderFile, versionOf, withManifest } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 
-/** @param file its local entry equals its base. @returns null if it was changed in the ordinary way. @throws NodeJS.ErrnoException, MtError */
+/**
+ * Verifies a file's pieces against its manifest, and marks the file corrupt if they differ.
+ * @param file its local entry equals its base.
+ * @returns null if it was changed in the ordinary way.
+ * @throws NodeJS.ErrnoException, MtError
+ */
 export async function scrubFile(checker: PieceChecker, file: FolderFile, call: ScrubCall): Promise<Scrubbed | null> {
   const { folder, row } = file;
   const share = folder.view.holdings.isUnchanged(folder.view.diskPath(row.path), row.local!)
@@ -21,7 +26,7 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
   try {
     for (let piece = 0; opened && piece < manifest.pieceCount; piece++) {
       const check = (): Promise<boolean> => checker.isRight(sourceOf(opened), manifest, piece, call.pace);
-      // A second read tells a damaged file from a passing fault of cable or memory.
+      // A second read distinguishes a damaged file from a transient fault of cable or memory.
       if (!(await check()) && !(await check())) damaged++;
       call.onProgress(Math.min(manifest.size, (piece + 1) * manifest.pieceSize), manifest.size);
     }
@@ -35,7 +40,7 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
   return null;
 }
 
-/** null if the disk cannot read it. */
+/** Hashes the file's actual bytes; null if the disk cannot read them. */
 function actualManifest({ disk, view, signal }: Folder, { path, local }: Row): Promise<Uint8Array | null> {
   return disk.hash(view.diskPath(path), local!.size, signal).catch((error: unknown) => {
     if (errnoOf(error) === 'EIO' || error instanceof MtError) return null;

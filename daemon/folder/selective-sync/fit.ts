@@ -1,4 +1,5 @@
-// Whether a group fits on a disk, and a selection that does. It reads the trackers' totals of a few directories, and no file's row.
+// Checks whether a group fits on a disk, and suggests a selection that does. It reads the trackers' totals of a few
+// directories, and no file's row.
 
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -12,7 +13,7 @@ import type { CallSettings, TrackerClient } from '../../network/trackers/client.
 import { reserveOf } from '../core/retention.ts';
 import { isSelected, withDeselected } from '../core/selection.ts';
 
-/** An offer is shown as a command line. */
+/** The most paths in a suggested selection, which is shown as a command line. */
 const OFFERED_PATHS_MAX = 8;
 
 /** A file, or a directory that is selected as a whole. */
@@ -52,7 +53,7 @@ export async function previewFetch(
   return { ...whole, fits, offer: fits ? null : offerOf(costed, request.selection, room) };
 }
 
-/** The bytes that a folder may still use on the disk of this path, or of its nearest existing ancestor. */
+/** Returns the bytes that a folder may still use on the disk of this path, or of its nearest existing ancestor. */
 export async function roomAt(path: string): Promise<number | null> {
   const stats = await statfs(path).catch(() => null);
   if (stats === null) return dirname(path) === path ? null : await roomAt(dirname(path));
@@ -62,7 +63,10 @@ export async function roomAt(path: string): Promise<number | null> {
   return Math.max(0, Math.floor(free - reserveOf(capacityBytes) - serverRoomAt(path, capacityBytes, process.env)));
 }
 
-/** It skips the largest parts. If that takes too many, it selects only a few that fit, directories first. */
+/**
+ * Suggests a selection that fits. It skips the largest parts. If that takes too many, it selects only a few that fit,
+ * directories first.
+ */
 function offerOf(parts: readonly CostedPart[], before: Selection, room: number): FirstFetch['offer'] {
   const ordered = parts.toSorted((a, b) => b.cost - a.cost);
   let skipped = 0;
@@ -107,7 +111,7 @@ function amountOf(parts: readonly Part[]): { files: number; size: number } {
   return { files: sum('files'), size: sum('size') };
 }
 
-/** The bytes of the files at or below a path. It follows no symlink. */
+/** Returns the bytes of the files at or below a path. It follows no symlink. */
 export async function bytesAt(path: string, wait: CallSettings): Promise<number> {
   wait.signal?.throwIfAborted();
   const stats = await lstat(path).catch(() => null);

@@ -1,5 +1,5 @@
-// `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself. The engine evicts
-// them on fresh proof, like any deselected file, and goes on trying after the answer.
+// `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself.
+// The engine evicts them on fresh proof, like any deselected file, and keeps trying after the command returns.
 
 import { because, causeIn } from '../../../codec/causes/causes.ts';
 import type { Freed } from '../../../codec/control/space-api.ts';
@@ -15,7 +15,7 @@ import { hashBytesOf } from '../ports/trackers.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
 
-/** As many as a folder's status names. */
+/** The most kept files in a report, the same as in a folder's status. */
 const KEPT_LISTED_MAX = 100_000;
 
 const REASONS = {
@@ -44,7 +44,7 @@ export class Freeing {
   /** By path, the files that were in the folder at the start. */
   readonly #before = new Map<string, { readonly size: number; readonly content: string | null }>();
 
-  /** Make it before the selection changes. */
+  /** Records the files at these paths. Call it before the selection changes. */
   constructor(engine: Engine, paths: readonly string[], waiting: Waiting) {
     this.#waiting = waiting;
     this.#engine = engine;
@@ -55,7 +55,7 @@ export class Freeing {
     }
   }
 
-  /** @throws MtError CANCELLED, NEEDS_ATTENTION */
+  /** Waits until each file is evicted or has a reason to stay. @throws MtError CANCELLED, NEEDS_ATTENTION */
   async untilDecided(): Promise<void> {
     const engine = this.#engine;
     const waiting = this.#waiting;
@@ -99,7 +99,7 @@ export class Freeing {
     };
   }
 
-  /** @returns null if the trackers do not answer. */
+  /** Counts the freed files of which only one copy is left. @returns null if the trackers do not respond. */
   async #withOneCopy(files: readonly Remote[], client: TrackerClient): Promise<Freed['single_copy'] | null> {
     const { signal, timeoutMs } = this.#waiting;
     const single: Remote[] = [];
@@ -137,7 +137,10 @@ export class Freeing {
     return false;
   }
 
-  /** @returns null if the disk has no file at this path, or an ignored directory above it is named. */
+  /**
+   * Returns why a file was not freed.
+   * @returns null if the disk has no file at this path, or an ignored directory above it is named.
+   */
   #whyKept({ path, local, state, problem, marks }: Row): Reason | null {
     const { view, record } = this.#engine;
     if (!local || path === PRIVATE_DIRECTORY) return null;

@@ -7,7 +7,7 @@ import { isSelected } from '../core/selection.ts';
 import type { Engine } from '../engine/engine.ts';
 import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
 
-/** The group's files at these paths, and the bytes of those that the folder lacks. */
+/** Counts the group's files at these paths, and the bytes of those that the folder lacks. */
 export function totalsAt(engine: Engine, paths: readonly string[]): { files: number; size: number; missing: number } {
   const totals = { files: 0, size: 0, missing: 0 };
   for (const { local, remote, state } of rowsAt(engine, paths)) {
@@ -19,7 +19,10 @@ export function totalsAt(engine: Engine, paths: readonly string[]): { files: num
   return totals;
 }
 
-/** @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED, or why no tracker answers. The paths stay selected. */
+/**
+ * Waits until the folder has everything at these paths.
+ * @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED, or why no tracker responds. The paths stay selected.
+ */
 export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
   const { groupId } = engine.record;
   const advice = withCommand("It arrives by itself when it can. See the folder's status: ", `mt sync ${groupId}`);
@@ -49,7 +52,7 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
   }
 }
 
-/** A row that the folder lacks: one that is under way if there is any, otherwise a blocked one. */
+/** Returns a row that the folder lacks: one that is under way if there is any, otherwise a blocked one. */
 function lackingRow(engine: Engine, paths: readonly string[]): Row | null {
   let blocked: Row | null = null;
   for (const row of rowsAt(engine, paths)) {

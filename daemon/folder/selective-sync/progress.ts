@@ -9,13 +9,13 @@ const RECHECK_MS = 1_000;
 
 export interface Waiting {
   readonly signal: AbortSignal;
-  /** For a standstill. Work that makes progress has no time limit. */
+  /** The timeout of a stall. Work that makes progress has no time limit. */
   readonly timeoutMs: number;
-  /** Why the folder cannot use the trackers at the moment; null if it can. */
+  /** Returns why the folder cannot use the trackers at the moment; null if it can. */
   trackerError(): MtError | null;
 }
 
-/** The rows at and below these paths, of which none is below another. */
+/** Yields the rows at and below these paths, of which none is below another. */
 export function* rowsAt({ view }: Engine, paths: readonly string[]): Generator<Row> {
   for (const path of paths) {
     if (path !== '') yield view.rows.get(path);
@@ -23,7 +23,10 @@ export function* rowsAt({ view }: Engine, paths: readonly string[]): Generator<R
   }
 }
 
-/** Resolves when the rows are worth another look: the engine is idle, or has been busy for a while. @throws MtError as `requireRunning`. */
+/**
+ * Resolves when the rows should be checked again: the engine is idle, or has been busy for a while.
+ * @throws MtError as `requireRunning`.
+ */
 export async function nextCheck(engine: Engine, { signal }: Waiting): Promise<void> {
   const dueMs = performance.now() + RECHECK_MS;
   do {
@@ -32,7 +35,10 @@ export async function nextCheck(engine: Engine, { signal }: Waiting): Promise<vo
   } while (engine.isMoving || (engine.isBusy && performance.now() < dueMs));
 }
 
-/** @throws MtError CANCELLED; NEEDS_ATTENTION if the whole folder has stopped; the trackers' refusal of this computer. */
+/**
+ * Checks that the folder is still syncing.
+ * @throws MtError CANCELLED; NEEDS_ATTENTION if the whole folder has stopped; the trackers' refusal of this computer.
+ */
 export function requireRunning({ view, record, signal: closing }: Engine, signal: AbortSignal): void {
   if (signal.aborted || closing.aborted || !record.isActive) throw new MtError('CANCELLED', 'The wait was cancelled');
   const { failure, trackerError } = view;
@@ -40,7 +46,10 @@ export function requireRunning({ view, record, signal: closing }: Engine, signal
   if (trackerError && !isTemporary(trackerError)) throw trackerError;
 }
 
-/** Bounds a wait for something that this computer cannot bring about. It decides when to answer, and nothing else. */
+/**
+ * Bounds a wait for something that this computer cannot bring about. It decides when the command returns, and nothing
+ * else.
+ */
 export class Stall {
   readonly #timeoutMs: number;
   #sinceMs: number | null = null;

@@ -12,7 +12,7 @@ import { hasContent, isSame } from '../core/entries.ts';
 
 export interface SizesParts extends Stores {
   readonly client: TrackerClient;
-  /** For the inside of a directory that was shared as one item. */
+  /** Lists the inside of a bundle. */
   readonly tree: FileTree;
 }
 
@@ -22,7 +22,7 @@ export interface SizesRequest {
   readonly cursor: ListCursor | null;
 }
 
-/** @throws MtError NO_SUCH_FILE */
+/** Returns one page of a directory's entries, with their sizes and copies. @throws MtError NO_SUCH_FILE */
 export async function listSizes(
   parts: SizesParts,
   { group_id, path, cursor }: SizesRequest,
@@ -57,7 +57,7 @@ function rowOf({ path, kind, size, copies = 0, totals }: PathRow, here: LocalCop
   return { path, kind, size: rest.size, files, here: isHere, copies: rest.copies, files_here };
 }
 
-/** A bundle is on a computer as a whole, so all its entries have its copies. */
+/** Lists a path inside a bundle. A bundle is on a computer as a whole, so all its entries have its copies. */
 async function listBundle(
   tree: FileTree,
   { here, copies }: SizeRow,

@@ -1,4 +1,5 @@
-// Compares a directory's files with a group. It reads the group's whole tree and past, so that no request depends on a local name or hash.
+// Compares a directory's files with a group. It reads the group's whole tree and history, so that no request depends on
+// a local name or hash.
 import { setImmediate } from 'node:timers/promises';
 import type { Comparison } from '../../../codec/control/preview-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
@@ -15,9 +16,9 @@ import { GroupPast } from '../core/group-past.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
 import type { FoundFile } from './preview-walk.ts';
 
-/** Somebody waits for the answer. */
+/** The time limit for hashing, since a person waits for the result. */
 const HASHING_MS_MAX = 10_000;
-/** The daemon's other work gets a turn this often. */
+/** The comparison yields to the event loop this often. */
 const TURN_MS = 15;
 const PROGRESS_MS = 250;
 
@@ -32,7 +33,11 @@ export interface CompareRequest {
   readonly onProgress: (filesDone: number) => void;
 }
 
-/** @param startDeadline its signal ends the hashing. @throws MtError */
+/**
+ * Predicts what a first sync would do with these files.
+ * @param startDeadline its signal ends the hashing.
+ * @throws MtError
+ */
 export async function compareFiles(
   request: CompareRequest,
   startDeadline = (): AbortSignal => AbortSignal.timeout(HASHING_MS_MAX),
@@ -67,7 +72,7 @@ export async function compareFiles(
   return { findings: findingsOf(verdicts), is_exact: isExact, has_purges: hasPurges };
 }
 
-/** @returns null if the file cannot be read, or the time is up. */
+/** Hashes a file. @returns null if the file cannot be read, or the time is up. */
 async function hashOf(
   disk: CompareRequest['disk'],
   { diskPath, size }: FoundFile,
@@ -82,7 +87,7 @@ async function hashOf(
   }
 }
 
-/** Keeps only the entries that can matter to these files. */
+/** Reads the group's tree, and keeps only the entries that can matter to these files. */
 async function readEntries({
   client,
   wait,
@@ -115,7 +120,7 @@ async function readEntries({
   return { entries, hasPurges };
 }
 
-/** @returns null if the trackers are too old to list it. */
+/** Reads the group's history. @returns null if the trackers are too old to list it. */
 async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupPast | null> {
   if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.listPast) return null;
   const past = new GroupPast();

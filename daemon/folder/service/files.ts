@@ -1,4 +1,4 @@
-// A folder's files by their name in the group, for the commands about single files. Every answer is read from the
+// A folder's files by their name in the group, for the commands about single files. Every result is read from the
 // folder's trees.
 
 import { join } from 'node:path';
@@ -30,7 +30,10 @@ export class FolderFiles {
     this.#all = () => all().filter((folder) => !folder.signal.aborted && isMember(folder));
   }
 
-  /** In every folder of the group; unchanged and current ones first, and of those the one in a watched directory. */
+  /**
+   * Returns the files with this name in every folder of the group; unchanged and current ones first, and of those the
+   * one in a watched directory.
+   */
   named({ groupId, fileName }: FileRef): FolderFile[] {
     const rank = ({ folder, row }: FolderFile): number =>
       4 * Number(isIntact(row)) + 2 * Number(!isOutdated(row)) + Number(folder.record.mode === 'send');
@@ -40,19 +43,19 @@ export class FolderFiles {
       .sort((a, b) => rank(b) - rank(a));
   }
 
-  /** The best of them, if it was unchanged at the last scan. */
+  /** Returns the first of `named` that was unchanged at the last scan. */
   intact(file: FileRef): FolderFile | undefined {
     return this.named(file).find(({ folder, row }) => isIntact(row) && folder.view.failure?.code !== 'PATH_NOT_FOUND');
   }
 
-  /** The shared files below a directory. */
+  /** Yields the shared files below a directory. */
   *below(groupId: string, path: string): Generator<FolderFile> {
     for (const folder of this.#of(groupId)) {
       for (const row of folder.view.rows.below(path)) if (isShared(row)) yield { folder, row };
     }
   }
 
-  /** How many names the folders share, and of how many they have only an earlier version. */
+  /** Returns how many names the folders share, and of how many they have only an earlier version. */
   counts(): { shared: number; outdated: number } {
     const counts = { shared: 0, outdated: 0 };
     for (const [groupId, folders] of Map.groupBy(this.#all(), ({ record }) => record.groupId)) {
@@ -67,7 +70,7 @@ export class FolderFiles {
     return counts;
   }
 
-  /** The rows of `show_shares`, one for each name. */
+  /** Returns the rows of `show_shares`, one for each name. */
   async list(): Promise<ShareRow[]> {
     const rows: ShareRow[] = [];
     for (const folder of this.#all()) {
@@ -92,7 +95,7 @@ export class FolderFiles {
   }
 
   /**
-   * Ends the sharing of a name until its file changes. The caller tells the trackers.
+   * Stops sharing a name until its file changes. The caller notifies the trackers.
    * @returns whether a folder shared it.
    */
   async stop(file: FileRef): Promise<boolean> {
@@ -106,7 +109,7 @@ export class FolderFiles {
   }
 }
 
-/** The rows of `show_shares` for a folder whose user is logged out. */
+/** Returns the rows of `show_shares` for a folder whose user is logged out. */
 export function listStopped(all: Iterable<Row>, { groupId, path: root }: FolderRecord): ShareRow[] {
   const rows: ShareRow[] = [];
   for (const row of all) {
@@ -121,7 +124,7 @@ export function placeOf({ folder, row }: FolderFile): string {
   return join(folder.disk.root, folder.view.diskPath(row.path));
 }
 
-/** The file as it was when the group last agreed on it. The folder may no longer have its manifest. */
+/** Returns the file as it was when the group last agreed on it. The folder may no longer have its manifest. */
 export function versionOf(file: FolderFile): LocalVersion {
   const { folder, row } = file;
   const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
@@ -144,7 +147,10 @@ export function isOutdated({ base, remote }: Row): boolean {
   return remote !== null && !isSame(remote, base?.remote);
 }
 
-/** A dirty row without a remote entry is still being compared with the group. */
+/**
+ * Reports whether the row counts as a shared file. A dirty row without a remote entry is still being compared with the
+ * group.
+ */
 function isShared({ base, remote, state, marks }: Row): boolean {
   return hasContent(base?.local) && !marks.stopped && (remote !== null || state === 'dirty');
 }

@@ -1,4 +1,4 @@
-// The table `folders` in the daemon's database: which directories a user syncs, watches or keeps, and how. Knows only SQL.
+// The table `folders` in the daemon's database: which directories a user syncs, watches or keeps, and how.
 
 import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from '../../storage/database/store.ts';
@@ -33,7 +33,7 @@ export class FolderRecords {
     this.#forgetStopped = db.prepare('DELETE FROM stopped_files WHERE folder_id = ?');
   }
 
-  /** @param user null: of all users. */
+  /** Returns a user's folder records. @param user null for all users. */
   of(user: string | null): FolderRecord[] {
     return this.#of.all(user).map(({ id, user_id: userId, group_id: groupId, path, inode, settings }) => {
       return {

@@ -7,7 +7,11 @@ import type { CallSettings, TrackerClient } from '../../network/trackers/client.
 import { type InheritanceSource, keepFormerRules } from '../rules/inheritance.ts';
 import type { Folder } from './folder.ts';
 
-/** @param group as the trackers have just told it. @throws MtError */
+/**
+ * Returns what other folders inherit from this one.
+ * @param group the settings just read from the trackers.
+ * @throws MtError
+ */
 export async function sourceOf(
   folder: Folder,
   group: GroupSettings,
@@ -22,7 +26,10 @@ export async function sourceOf(
   return folder.predates(group) || (await isOfOtherLog(folder, client, wait)) ? { ...source, keptRules } : source;
 }
 
-/** Tells a restore from the owner's change, as the folder will when it next reads the feed. */
+/**
+ * Reports whether the folder's settings come from another log. That distinguishes a restore from the owner's change, as
+ * the folder will when it next reads the feed.
+ */
 async function isOfOtherLog({ record, view }: Folder, client: TrackerClient, wait: CallSettings): Promise<boolean> {
   const { epoch, cursor, revision, isForgotten, hasOlderLogSettings } = view.progress;
   if (isForgotten || hasOlderLogSettings) return true;

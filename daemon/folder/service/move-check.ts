@@ -8,7 +8,11 @@ import { pathWithin } from '../disk/root.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 
-/** @param others the user's other folders. @throws MtError if the move would take their files, or mix the folder with itself. */
+/**
+ * Checks that a folder can move to `to`.
+ * @param others the user's other folders.
+ * @throws MtError if the move would take their files, or mix the folder with itself.
+ */
 export function requireMovable({ record, disk, view }: Folder, to: string, others: readonly FolderRecord[]): void {
   const { path: from, mode } = record;
   const refuse = (why: string, advice: string | Advice): never => {
@@ -32,7 +36,7 @@ export function requireMovable({ record, disk, view }: Folder, to: string, other
     refuse(`its own "${top}" would take the place of the folder`, 'Move it to another directory first.');
 }
 
-/** True if nothing is there. */
+/** Reports whether the path is an empty directory or does not exist. */
 function isEmpty(path: string): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   return !stats || (stats.isDirectory() && readdirSync(path).length === 0);

@@ -23,7 +23,10 @@ export class RemovedFolders {
     this.#settings.set('removed_folders', [...this.#all(), { ...source, userId, groupId, state: 'removed' }]);
   }
 
-  /** The heir has the rules now, and `mt ignore` changes them there. The records that hold only in another directory stay. */
+  /**
+   * Drops the rules that a folder has inherited, since `mt ignore` now changes them there. Records that apply only in
+   * another directory are kept.
+   */
   onInherited(heir: FolderRecord): void {
     if (this.of(heir).length === 0) return;
     const left = this.#all().flatMap((removed) => {

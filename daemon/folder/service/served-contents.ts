@@ -54,7 +54,10 @@ export class ServedContents implements Holder, NamedFolderFiles {
     });
   }
 
-  /** A paused folder sends nothing to peers. A missing one may not be the directory that its rows describe. */
+  /**
+   * Returns the group's folders that may serve content. A paused folder sends nothing to peers. A missing one may not
+   * be the directory that its rows describe.
+   */
   #offering(groupId: string, purpose: Purpose): Folder[] {
     return this.#all().filter(
       ({ record, view }) =>

@@ -5,7 +5,7 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { PAUSE_MS_PER_VERSION } from '../ports/trackers.ts';
 import { listVersions } from './version-listing.ts';
 
-/** Without --copies, this computer included. */
+/** The copies that a file should have without --copies, including this computer's. */
 const COPIES_WANTED = 2;
 /** After this time a scrape gets the previous count. */
 const ANSWER_MS_MAX = 2_000;
@@ -25,7 +25,7 @@ export class ThinFiles {
     this.#signal = signal;
   }
 
-  /** @param copies as in `--copies`. */
+  /** Returns the number of files with too few copies. @param copies as in `--copies`. */
   async count(copies: number | null): Promise<number> {
     if (this.#client.tracker && performance.now() >= this.#nextAtMs)
       await Promise.race([this.#recount(copies ?? COPIES_WANTED), sleep(ANSWER_MS_MAX, null, { ref: false })]);
@@ -45,7 +45,7 @@ export class ThinFiles {
       }
       this.#count = thin;
     } catch {
-      // The folder's status reports why the trackers do not answer.
+      // The folder's status reports why the trackers do not respond.
     }
     this.#nextAtMs = performance.now() + total * PAUSE_MS_PER_VERSION * PAUSE_FACTOR;
   }

@@ -8,11 +8,14 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import type { Listed } from '../ports/trackers.ts';
 
-/** For 100,000 files from a busy tracker. */
+/** The timeout of a listing, enough for 100,000 files from a busy tracker. */
 const LISTING_MS_MAX = 120_000;
 type ContentRow = Result<TrackerApi, 'list_contents'>['contents'][number];
 
-/** A version that no daemon has in full is not listed. @throws MtError */
+/**
+ * Yields the versions of a group's files in pages. A version that no daemon has in full is not listed.
+ * @throws MtError
+ */
 export async function* listVersions(
   client: TrackerClient,
   group_id: string,

@@ -17,15 +17,22 @@ const RESTLESS_MS = 5_000;
 export interface WaitRequest {
   readonly userId: string | null;
   readonly everyone: boolean;
-  /** For a wait that no person has asked for: files that are still being written are neither published nor waited for. */
+  /**
+   * For a wait that no person has requested: files that are still being written are neither published nor waited for.
+   */
   readonly leavesOpenFiles?: boolean | undefined;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal;
-  /** @throws MtError */
+  /** Queries the group's computers and their progress. @throws MtError */
   listDevices(signal: AbortSignal): Promise<Devices>;
 }
 
-/** @param engines of one group. @returns the revision that was reached. @throws MtError NEEDS_ATTENTION, TIMEOUT, CANCELLED */
+/**
+ * Waits until these folders, and the requested other computers, are in sync.
+ * @param engines of one group.
+ * @returns the revision that was reached.
+ * @throws MtError NEEDS_ATTENTION, TIMEOUT, CANCELLED
+ */
 export async function waitForFolders(engines: readonly Engine[], request: WaitRequest): Promise<number> {
   const limit = request.timeoutMs === undefined ? [] : [AbortSignal.timeout(request.timeoutMs)];
   const wait = new Wait(engines[0]!, request, AbortSignal.any([request.signal, ...limit]));
@@ -45,7 +52,7 @@ const STOPPED: Partial<Record<FolderState, string>> = {
   unpublished: 'it has changes that cannot be published',
 };
 
-/** Another computer's state, by what it last told the trackers. A daemon of an older release tells none. */
+/** Returns another computer's state from its last report to the trackers. A daemon of an older release reports none. */
 export function stateOfDevice({ applied, state }: Device, revision: number): FolderState {
   if (state !== undefined && state !== 'up_to_date') return state;
   return applied !== null && applied >= revision ? 'up_to_date' : 'syncing';
@@ -59,7 +66,7 @@ class Wait {
   readonly #engine: Engine;
   readonly #request: WaitRequest;
   readonly #signal: AbortSignal;
-  /** What a timeout names. */
+  /** The reason that a timeout error gives. */
   #behind = 'this computer is not up to date';
   #awaitsOffline = false;
 
@@ -125,7 +132,7 @@ class Wait {
         throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
       }
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
-      // The timeout cancels a running request, and is then explained by the previous answer.
+      // The timeout cancels a running request, and is then explained by the previous response.
       if (devices) {
         this.#awaitsOffline = behind.some(({ online }) => !online);
         this.#behind =
@@ -135,7 +142,10 @@ class Wait {
     }
   }
 
-  /** A file that only waits to leave this disk is in sync. It is waited for while another computer is still fetching. */
+  /**
+   * Reports whether this computer counts as in sync. A file that only waits to leave this disk is in sync. It is waited
+   * for while another computer is still fetching.
+   */
   #isDone({ status, isProgressing, pending, problems, troubles }: FolderStatus, answer: Devices | MtError): boolean {
     if (status !== 'syncing' || answer instanceof MtError) return status === 'up_to_date';
     const isOnlyLeaving =
@@ -171,7 +181,10 @@ class Wait {
   }
 }
 
-/** Rows that depend on an open file are known to wait for it only once nothing is in progress. */
+/**
+ * Reports whether only files that are still being written are pending. Rows that depend on an open file are known to
+ * wait for it only once nothing is in progress.
+ */
 function awaitsOnlyWriters({ view }: Engine, status: FolderStatus, target: number | MtError): boolean {
   const open = view.openFiles;
   if (open.length === 0 || status.status !== 'syncing' || status.problems.length > 0) return false;

@@ -15,7 +15,7 @@ import { hasTarget, screen, writeSubtree } from './write-subtree.ts';
 
 const BATCH_FILES_MAX = 500;
 const LISTED_MAX = 20;
-/** A fixed ignore rule matches it, so no snapshot of a folder has it. */
+/** The staging directory. A fixed ignore rule matches it, so no snapshot of a folder has it. */
 const STAGING = '.mt-tmp-snapshot';
 
 export interface SnapshotPorts {
@@ -27,7 +27,10 @@ export interface SnapshotPorts {
   readonly signal: AbortSignal;
 }
 
-/** After a failure the directory is empty again. @param entries sorted by path. */
+/**
+ * Writes a snapshot into an empty directory. After a failure the directory is empty again.
+ * @param entries sorted by path.
+ */
 export async function writeSnapshot(
   entries: readonly SnapshotEntry[],
   directory: string,
@@ -76,7 +79,10 @@ async function requireEmpty(directory: string): Promise<void> {
   await rm(join(directory, STAGING), { recursive: true, force: true });
 }
 
-/** Every creation is exclusive, so nothing is written over a twin that differs only in case. */
+/**
+ * Writes the snapshot's files and bundles. Every creation is exclusive, so nothing is written over a twin that differs
+ * only in case.
+ */
 async function fill(
   entries: readonly SnapshotEntry[],
   { root, staging }: { root: string; staging: string },
@@ -121,7 +127,10 @@ async function fill(
   return entries;
 }
 
-/** Needs no manifest, which the trackers may have forgotten. @returns false if this computer has no such content. */
+/**
+ * Copies a content from this computer. It needs no manifest, which the trackers may have forgotten.
+ * @returns false if this computer has no such content.
+ */
 async function copyLocal(manifestHash: Uint8Array, destination: string, ports: SnapshotPorts): Promise<boolean> {
   for (const { path } of ports.copies.find({ groupId: ports.groupId, manifestHash }, 'own')) {
     const copied = cp(path, destination, { recursive: true, verbatimSymlinks: true }).then(() =>
@@ -133,7 +142,7 @@ async function copyLocal(manifestHash: Uint8Array, destination: string, ports: S
   return false;
 }
 
-/** @throws MtError INTEGRITY, naming the differences. */
+/** Compares a directory with a snapshot. @throws MtError INTEGRITY, naming the differences. */
 export async function checkSnapshot(
   entries: readonly SnapshotEntry[],
   directory: string,

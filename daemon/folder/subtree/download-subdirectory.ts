@@ -29,14 +29,16 @@ export interface SubdirectoryPorts {
     params: Params<ControlApi, 'download_file'>,
     onProgress: (progress: Progress) => void,
   ): Promise<Result<ControlApi, 'download_file'>>;
-  /** Where this daemon has some version of the group's file. */
+  /** Returns where this daemon has some version of the group's file. */
   copyOf(fileName: string): { path: string | undefined; isOutdated: boolean };
   onProgress(progress: Progress): void;
 }
 
 /**
+ * Downloads a subdirectory's files.
  * @param below the directory's descendants, sorted, with their paths in the group.
- * @throws MtError with the code of the first file that failed, after the other files were fetched; NodeJS.ErrnoException
+ * @throws MtError with the code of the first file that failed, after the other files were fetched;
+ * NodeJS.ErrnoException
  */
 export async function downloadSubdirectory(
   below: readonly Entry[],
@@ -79,7 +81,7 @@ interface Run {
   readonly failures: MtError[];
 }
 
-/** @returns the files that it has completed. */
+/** Downloads files concurrently. @returns the files that it has completed. */
 async function downloadFiles(
   files: readonly Entry[],
   { request, ports, root, totals, failures }: Run,
@@ -129,7 +131,10 @@ async function downloadFiles(
   return written;
 }
 
-/** An existing directory, or one with a closing slash, receives the subdirectory under its own name, unless it is an earlier copy of it. */
+/**
+ * Creates the destination directory, and returns its path. An existing directory, or one with a closing slash, receives
+ * the subdirectory under its own name, unless it is an earlier copy of it.
+ */
 async function makeRoot(
   { destination, path }: Request,
   isEarlierCopy: (directory: string) => boolean,

@@ -15,7 +15,7 @@ type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
 /** Each directory costs a round trip. */
 const READS_AT_ONCE = 8;
 
-/** Sorted by path. */
+/** Returns the queried entries, sorted by path. */
 export async function listTree(client: TrackerClient, query: Query, wait: CallSettings): Promise<Entry[]> {
   const entries = await walk(client, query, wait).catch((error: unknown) => {
     if (isMtError(error, 'PROTOCOL_VERSION')) return readFeed(client, query, wait);
@@ -54,7 +54,7 @@ async function walk(
   return entries;
 }
 
-/** Trackers before protocol 5 offer only the change feed of the whole group. */
+/** Lists the entries from the change feed. Trackers before protocol 5 offer only the change feed of the whole group. */
 async function readFeed(
   client: TrackerClient,
   { group_id, paths, descendants }: Query,

@@ -10,7 +10,7 @@ import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
 
 export interface SubtreeEntry {
-  /** Below the directory that is written. */
+  /** Relative to the destination directory. */
   readonly path: string;
   readonly kind: 'file' | 'bundle' | 'directory' | 'link';
   readonly executable: boolean;
@@ -57,7 +57,11 @@ export interface SubtreeWriter<T> {
   fetch(files: readonly T[]): Promise<readonly T[]>;
 }
 
-/** Symlinks come last, so nothing is written through one. @param entries that `screen` has allowed. @throws MtError, NodeJS.ErrnoException */
+/**
+ * Writes the entries below a root. Symlinks come last, so nothing is written through one.
+ * @param entries that `screen` has allowed.
+ * @throws MtError, NodeJS.ErrnoException
+ */
 export async function writeSubtree<T extends SubtreeEntry>(
   entries: readonly T[],
   { root, isNew, fetch }: SubtreeWriter<T>,

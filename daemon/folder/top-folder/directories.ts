@@ -32,7 +32,7 @@ export async function makeGroupDirectory(
   return path;
 }
 
-/** The directories that the store has made, or that were restored for it. */
+/** Returns the directories that the store has made, or that were restored for it. */
 export function taggedDirectories(top: string): TaggedDirectory[] {
   return (orNull(() => readdirSync(top, { withFileTypes: true })) ?? []).flatMap((entry) => {
     const path = join(top, entry.name);
@@ -41,7 +41,7 @@ export function taggedDirectories(top: string): TaggedDirectory[] {
   });
 }
 
-/** The visible names that neither are nor contain a folder. @param roots of the folders that sync. */
+/** Returns the visible names that neither are nor contain a folder. @param roots of the folders that sync. */
 export async function looseNames(top: string, roots: readonly string[]): Promise<string[]> {
   const used = new Set(roots.map((root) => pathWithin(top, root)?.split('/')[0]));
   const entries = await readdir(top, { withFileTypes: true }).catch(() => []);

@@ -1,7 +1,7 @@
-// Notices that another file or directory has taken an entry's name on the disk, as after `rm -r out; mv private out`. The group's entry
-// continues, so the trackers could not tell that from edits, and a link to `out` would show the files of `private`. The entry's id is stored
-// with the step that accepts the newcomer, and goes with the next commit, so it never arrives after any of the newcomer's content. A reader
-// or a keeper keeps it until it may publish.
+// Notices that another file or directory has taken an entry's name on the disk, as after `rm -r out; mv private out`.
+// The group's entry continues, so the trackers could not distinguish that from edits, and a public link to `out` would
+// show the files of `private`. The entry's id is stored with the step that accepts the newcomer, and goes with the next
+// commit, so it never arrives after any of the newcomer's content. A reader or a keeper keeps it until it may publish.
 
 import { lastName } from '../../../../codec/group-path.ts';
 import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
@@ -13,13 +13,18 @@ import type { Disk } from '../../ports/disk.ts';
 import { isTemporaryName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Call it before the row's local entry becomes its base. */
+/**
+ * Records the group's entries that this row shows as replaced on the disk. Call it before the row's local entry becomes
+ * its base.
+ */
 export function noteIfReplaced(space: Workspace, row: Row): void {
   if (row.remote?.id && isReplaced(space, row)) note(space, row.remote.id);
   for (const { remote } of overwrittenBy(space, row)) note(space, remote!.id);
 }
 
-/** The rows whose names the base's entry has taken while another one took its own. Only this base shows that. */
+/**
+ * Returns the rows whose names the base's entry has taken while another one took its own. Only this base shows that.
+ */
 function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
   const { path, base, local } = row;
   if (!base || !local || base.local.inode === local.inode || db.progress.staleIdentities) return [];
@@ -31,7 +36,10 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
   });
 }
 
-/** Call it when a step for this row is queued for a commit. */
+/**
+ * Records the replacements of the row's entry and its ancestors. Call it when a step for this row is queued for a
+ * commit.
+ */
 export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
   // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
@@ -62,8 +70,9 @@ function note({ db }: Workspace, id: number): void {
 }
 
 /**
- * Call it before a full scan. If the folder's own directories have other identities than at the last one, the folder was copied or its disk
- * renumbers inodes. Until the bases have the new identities, a changed one then means nothing.
+ * Detects that the disk's inodes or birth times have changed. Call it before a full scan. If the folder's own
+ * directories have other identities than at the last one, the folder was copied or its disk renumbers inodes. Until the
+ * bases have the new identities, a changed one then means nothing.
  */
 export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Workspace): void {
   const stats = (hasMarker ? ['', PRIVATE_DIRECTORY, archiveDirectory] : ['']).map((path) => disk.stat(path));
@@ -75,9 +84,10 @@ export function checkDiskIdentity({ db, disk, archiveDirectory, hasMarker }: Wor
 }
 
 /**
- * The base, with its new inode if it is a renumbered directory that has left this path in the group. The reconciler gives that only to
- * entries that stay. Without it, a run that crashes after it has followed the group's move would not find the directory again.
- * A bundle's base gets it too: a limit may delay its unpacking until another inode counts as a replacement again.
+ * Returns the base, with its new inode if it is a renumbered directory that has left this path in the group. The
+ * reconciler gives that only to entries that stay. Without it, a run that crashes after it has followed the group's
+ * move would not find the directory again. A bundle's base gets it too: a limit may delay its unpacking until another
+ * inode counts as a replacement again.
  */
 export function renumberedBase(space: Workspace, row: Row): Row['base'] {
   const { base, local, remote } = row;
@@ -89,7 +99,7 @@ export function renumberedBase(space: Workspace, row: Row): Row['base'] {
   return isSameBirth ? { ...base, local: { ...base.local, inode: local.inode } } : base;
 }
 
-/** Some systems report the change time in place of the birth time. */
+/** Reports whether the disk has real birth times. Some systems report the change time in place of the birth time. */
 export function hasBirths(disk: Disk): boolean {
   const root = disk.stat('');
   return root !== null && root.birth !== root.ctime;
@@ -99,7 +109,7 @@ function isReplaced(space: Workspace, row: Row): boolean {
   const { local, base } = row;
   const before = base?.local;
   const { staleIdentities } = space.db.progress;
-  // Only its birth time can tell an entry from another one then.
+  // Only its birth time can distinguish an entry from another one then.
   if (staleIdentities && before && local && (birthOf(before) === birthOf(local) || !hasBirths(space.disk)))
     return false;
   if (local?.kind === 'file') {
@@ -124,7 +134,7 @@ function birthOf({ kind, ctime, birth }: Local): string {
   return kind === 'directory' ? ctime : birth;
 }
 
-/** The rows at which the row's local entry was another entry of the group. */
+/** Returns the rows at which the row's local entry was another entry of the group. */
 function formerRows({ trees }: Workspace, { path, local, remote }: Row): Row[] {
   const wasIt = ({ base }: Row): boolean =>
     base !== null && base.remote.id !== remote!.id && isSameFile(base.local, local!);
