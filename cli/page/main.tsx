@@ -154,8 +154,9 @@ effect(() => {
 });
 
 /**
- * On a phone, this view is the list of groups, which a user with one group skips on arrival. Wide screens have that list at the
- * side, so they go on: to Home on the arrival of a user with several groups, and otherwise to the first group.
+ * The landing view. On a phone it is the list of groups, which a user with one group skips at first. Wide screens have
+ * that list at the side, so they redirect: to Home when a user with several groups opens the page, and otherwise to the
+ * first group.
  */
 function Arrival() {
   const own = groups.value?.filter(({ standing }) => standing === 'owner' || standing === 'member');

@@ -1,13 +1,13 @@
 // Finds the account or group that an operator means by a typed id or name.
 import { nameWithId, tidyDisplayName } from '../../../codec/text/display-name.ts';
 
-/** Anything else would be refused as a malformed request. */
+/** The syntax of an id. The server would refuse any other text as a malformed request. */
 const ID = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
 /**
- * An exact id comes first, also a removed one, so that nobody can hide another's events by taking a name.
- * @param known the display name of each id that exists.
- * @returns several ids if the text is ambiguous.
+ * Returns the ids that match a typed id or name; several if it is ambiguous. An exact id takes precedence, even a
+ * removed one, so that nobody can hide another's events by taking a name.
+ * @param known the display name of each existing id.
  */
 export async function idsMeantBy(
   typed: string,

@@ -16,7 +16,7 @@ import { decodeText, ENCODINGS } from '../viewer/formats/text.ts';
 import { readBytes, TEXT_BYTES_MAX, type ViewedFile } from '../viewer/source.tsx';
 import { encodeEdit, parseTextFile, type TextFile, type Unencodable } from './text-file.ts';
 
-/** After a sleep or a change of network, a request may neither go on nor fail. */
+/** The timeout of a save. After a sleep or a change of network, a request may hang without failing. */
 const SAVE_MS_MAX = 60_000;
 const USE_A_PROGRAM = 'Edit it with a program on your computer.';
 
@@ -43,7 +43,11 @@ export class Draft {
   readonly #savedText: Signal<string>;
   #base: TextFile;
 
-  /** @param chosen the encoding that the user chose in the viewer. @throws AnswerError if a save could damage the file. */
+  /**
+   * Loads a file for editing.
+   * @param chosen the encoding that the user chose in the viewer.
+   * @throws AnswerError if a save could damage the file.
+   */
   static async open(groupId: string, file: ViewedFile, chosen: string | undefined): Promise<Draft> {
     const name = lastNameOf(file.path);
     const bytes = await readBytes(await file.locate(), TEXT_BYTES_MAX + 1, null);
@@ -67,7 +71,7 @@ export class Draft {
     return this.#base.encoding;
   }
 
-  /** What is typed meanwhile stays unsaved. @throws AnswerError */
+  /** Saves the text over its base version. What is typed meanwhile stays unsaved. @throws AnswerError */
   async save(): Promise<void> {
     const text = this.text.value;
     const name = lastNameOf(this.file.path);
@@ -83,7 +87,7 @@ export class Draft {
       throw refusal(`The first characters would change the encoding of ${name}`, 'Begin with another character.');
     await this.#send(this.file.path, new Blob([bytes]), this.#base).catch(async (error: unknown) => {
       if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
-      // An earlier save may have arrived, although its answer did not.
+      // An earlier save may have succeeded, although its response was lost.
       if (await this.#isStored(bytes).catch(() => false)) return;
       throw refusal(
         `${name} was changed, moved or deleted while you were editing it`,
@@ -94,7 +98,7 @@ export class Draft {
     this.#savedText.value = text;
   }
 
-  /** @returns the path of the new file. @throws AnswerError */
+  /** Saves the text under a numbered name. @returns the new file's path. @throws AnswerError */
   async saveCopy(): Promise<string> {
     const { path } = this.file;
     const content = this.toBlob();
@@ -111,7 +115,10 @@ export class Draft {
     return numbered(path, number);
   }
 
-  /** In the file's encoding if that holds the text. Otherwise in UTF-8, with the mark by which older programs recognise that. */
+  /**
+   * Encodes the text in the file's encoding if possible, and otherwise in UTF-8 with a byte order mark for older
+   * programs.
+   */
   toBlob(): Blob {
     const text = this.text.value;
     const bytes = encodeEdit(this.#base, text);

@@ -15,12 +15,12 @@ import { useSubmit } from '../widgets/submit.ts';
 import { type Draft, EncodingError } from './draft.ts';
 import { isEditing } from './editing.ts';
 
-/** Safari reads a download's address only after its user has agreed. */
+/** How long a download's object URL stays valid. Safari reads it only after the user has agreed. */
 const DOWNLOAD_MS_MAX = 60_000;
 
 interface EditorProps {
   readonly draft: Draft;
-  /** null: the user is logged in. */
+  /** Opens the login form; null while the user is logged in. */
   readonly onLogIn: (() => void) | null;
   readonly onClose: () => void;
 }
@@ -122,7 +122,8 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
       )}
       <div class="stage">
         <div class="document">
-          {/* It stays during a preview, with its undo history. Some browsers send text to their makers to check its spelling. */}
+          {/* Stays mounted during a preview, to keep its undo history. Spell checking is off: some browsers upload
+              the text for it. */}
           <textarea
             ref={field}
             aria-label={`Your text of ${name}`}

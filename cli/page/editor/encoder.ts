@@ -1,6 +1,6 @@
 // Encodes single characters. Browsers write only UTF-8, so an older encoding's table is made by inverting their decoder.
 
-/** @returns undefined if the encoding lacks the character. */
+/** Encodes one character. @returns undefined if the encoding lacks it. */
 export type Encoder = (character: string) => Iterable<number> | undefined;
 
 const DOUBLE_BYTE = ['shift_jis', 'euc-jp', 'euc-kr', 'gb18030', 'big5'];
@@ -13,7 +13,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 
 const tables = new Map<string, ReadonlyMap<string, readonly number[]>>();
 
-/** @param encoding one without shift states. */
+/** Returns the encoder of an encoding, which must have no shift states. */
 export function encoderOf(encoding: string): Encoder {
   if (encoding.startsWith('utf')) {
     const utf8 = new TextEncoder();
@@ -33,7 +33,10 @@ function utf16Of(character: string, isLittleEndian: boolean): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Without the longer sequences of EUC-JP and GB 18030, which the program that wrote the file may not read. */
+/**
+ * Builds a legacy encoding's table. It omits the longer sequences of EUC-JP and GB 18030, which the program that wrote
+ * the file may not read.
+ */
 function tableOf(encoding: string): Map<string, readonly number[]> {
   const decoder = new TextDecoder(encoding);
   const table = new Map<string, readonly number[]>();

@@ -1,5 +1,6 @@
-// The life of a draft. It is drawn in a tree of its own, so that it outlasts a change of the address, the loss of its group and the end
-// of the session. It is kept in memory only: a browser's storage would leave a member's text on a shared computer.
+// Opens and closes a draft's editor. It renders in its own root, so that it survives navigation, the loss of its group
+// and the end of the session. The draft is kept in memory only: a browser's storage would leave a member's text on a
+// shared computer.
 import { render } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { lastNameOf } from '../../render/paths.ts';
@@ -22,7 +23,7 @@ export function openEditor(draft: Draft): void {
   render(<ForAuthor draft={draft} onClose={close} />, root);
 }
 
-/** Another user who logs in neither sees the text nor saves it. */
+/** Shows the editor only to the draft's author. Another user who logs in can neither see nor save the text. */
 function ForAuthor({ draft, onClose }: { draft: Draft; onClose: () => void }) {
   const [isLoggingIn, setIsLoggingIn] = useState(false);
   const user = userId.value;

@@ -9,9 +9,9 @@ const LF = 0x0a;
 
 interface Line {
   readonly text: string;
-  /** Without its end. */
+  /** The line's bytes, without the line ending. */
   readonly bytes: Uint8Array;
-  /** '' for the last line, which is empty after a final newline. */
+  /** The line ending; '' for the last line, which is empty after a final newline. */
   readonly end: string;
 }
 
@@ -26,15 +26,15 @@ export interface TextFile {
 /** A character that the file cannot hold. */
 export interface Unencodable {
   readonly character: string;
-  /** From 1. */
+  /** 1-based. */
   readonly lineNumber: number;
-  /** In the whole text. */
+  /** The character's index in the whole text. */
   readonly index: number;
 }
 
-/** @returns null if the text would not stand for all of the bytes. */
+/** Splits a file into lines. @returns null if the text cannot represent all of the bytes. */
 export function parseTextFile(bytes: Uint8Array, encoding: string): TextFile | null {
-  // Its shift states reach across lines.
+  // This encoding's shift states span lines.
   if (encoding === 'iso-2022-jp') return null;
   if ((markedEncodingOf(bytes) ?? encoding) !== encoding) return null;
   try {
@@ -47,7 +47,10 @@ export function parseTextFile(bytes: Uint8Array, encoding: string): TextFile | n
   }
 }
 
-/** The file's bytes with this text. An edited line keeps its end, a new line gets its neighbour's, and a final newline stays. */
+/**
+ * Encodes the edited text. An edited line keeps its line ending, a new line gets its neighbour's, and a final newline
+ * stays.
+ */
 export function encodeEdit(file: TextFile, edited: string): Uint8Array<ArrayBuffer> | Unencodable {
   const lacksNewline = file.text.endsWith('\n') && edited !== '' && !edited.endsWith('\n');
   const texts = (lacksNewline ? `${edited}\n` : edited).split('\n');
@@ -72,7 +75,7 @@ export function encodeEdit(file: TextFile, edited: string): Uint8Array<ArrayBuff
   return Uint8Array.from(bytes);
 }
 
-/** @returns the first character that cannot be encoded. */
+/** Appends the encoded text to `bytes`. @returns the first character that cannot be encoded, or null. */
 function append(bytes: number[], text: string, encode: Encoder): string | null {
   for (const character of text) {
     const encoded = character !== '\0' && encode(character);
@@ -82,7 +85,9 @@ function append(bytes: number[], text: string, encode: Encoder): string | null {
   return null;
 }
 
-/** For each text, the line that it is, that was moved there, or that it replaces. */
+/**
+ * Maps each edited line to its original: the same line, the line that was moved there, or the line that it replaces.
+ */
 function originsOf(lines: readonly Line[], texts: readonly string[]): (Line | undefined)[] {
   const [removed, added] = changedLines(
     lines.map(({ text }) => text),
@@ -109,7 +114,10 @@ function markOf(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(0, marked === null ? 0 : marked === 'utf-8' ? 3 : 2);
 }
 
-/** No encoding has the code unit of CR or LF inside another character. @throws TypeError for bytes that the encoding does not have. */
+/**
+ * Splits bytes at line endings, which is safe since no encoding has the code unit of CR or LF inside another character.
+ * @throws TypeError for bytes that are invalid in the encoding.
+ */
 function linesOf(bytes: Uint8Array, encoding: string): Line[] {
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

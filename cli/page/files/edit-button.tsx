@@ -1,4 +1,4 @@
-// Opens the viewer's text in the editor, or says why a save would fail. The server checks each save again.
+// Opens the viewer's text in the editor, or shows why a save would fail. The server checks each save again.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';

@@ -7,7 +7,7 @@ import { attempt } from '../widgets/notices.tsx';
 
 const REFRESH_MS = 5_000;
 
-/** @returns whether the user may replace, restore and remove this publisher's files. */
+/** Returns a predicate: whether the user may replace, restore and remove a publisher's files. */
 export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
   const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
   const isManager = manages(groupId);

@@ -1,4 +1,4 @@
-// A link to a file or a directory from outside its listing.
+// A hyperlink to a file or a directory from outside its listing.
 import type { ComponentChildren, JSX } from 'preact';
 import { parentOf } from '../../render/paths.ts';
 import { localGroups } from '../state/store.ts';
@@ -14,7 +14,10 @@ interface EntryLinkProps {
   readonly children: ComponentChildren;
 }
 
-/** A file opens in `LinkedFile`, so the view behind it keeps its state. In a new tab, it opens above its directory. */
+/**
+ * An anchor to an entry. A file opens in `LinkedFile`, so the view behind it keeps its state. In a new tab, it opens
+ * above its directory.
+ */
 export function EntryLink({ groupId, path, isDirectory, onOpen, children }: EntryLinkProps): JSX.Element {
   if (isDirectory) return <a href={hrefOf(groupId, path)}>{children}</a>;
   const open = (event: MouseEvent): void => {

@@ -75,7 +75,7 @@ interface ButtonsProps {
   readonly onDownload: (version: null, folder?: string) => void;
 }
 
-/** From the most common to the most harmful. */
+/** The viewer's action buttons, from the most common to the most harmful. */
 function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }: ButtonsProps) {
   const [isPlacing, setIsPlacing] = useState(false);
   const { path, file, local_path, kind, state } = entry;

@@ -276,7 +276,7 @@ function PickOne({ path, selected, onSelect }: ViewProps & { path: string }) {
   return <input type="checkbox" aria-label={`Select ${path}`} checked={selected.has(path)} onChange={toggle} />;
 }
 
-/** On a tile, only what needs attention. */
+/** A tile's badges. They show only what needs attention. */
 function Marks({ entry: { state }, lock }: { entry: EntryRow; lock: LockRow | undefined }) {
   const mark = (kind: string, icon: IconName, text: string) => (
     <span class={`state is-${kind}`} title={text} role="img" aria-label={text}>

@@ -15,7 +15,7 @@ const SORTINGS: Readonly<Record<string, Sorting>> = {
   'Largest first': { order: 'size', descending: true },
 };
 
-/** For the grid, and for a narrow list, which has no column headings. */
+/** The sort menu of the grid, and of a narrow list, which has no column headings. */
 export function SortMenu({ sorting, onSort }: { sorting: Sorting; onSort: (sorting: Sorting) => void }) {
   const isChosen = ({ order, descending }: Sorting) => order === sorting.order && descending === sorting.descending;
   const chosen = Object.keys(SORTINGS).find((name) => isChosen(SORTINGS[name]!));
@@ -39,10 +39,10 @@ export function SortMenu({ sorting, onSort }: { sorting: Sorting; onSort: (sorti
 interface TileProps {
   readonly groupId: string;
   readonly entry: EntryRow;
-  /** Of a directory. */
+  /** A directory's URL; null for a file. */
   readonly href: string | null;
   readonly onOpen: () => void;
-  /** Shown in its corners. */
+  /** Shown in the tile's corners. */
   readonly children: ComponentChildren;
 }
 

@@ -22,7 +22,7 @@ export function HistoryView({ groupId }: { groupId: string }): JSX.Element {
   const [person, setPerson] = useState('');
   const [directory, setDirectory] = useState('');
   const [showsSnapshots, setShowsSnapshots] = useState(false);
-  /** Those who were seen in the history, which includes former members. */
+  /** The users seen in the history, including former members. */
   const [authors, setAuthors] = useState<readonly string[]>([]);
   const members = useAnswer('list_members', { group_id: groupId }, HISTORY_MS).answer?.members ?? [];
   const canEdit = members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
@@ -146,7 +146,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
   );
 }
 
-/** The placeholder for changes that have not come. */
+/** The placeholder while changes are loading or have failed to load. */
 export function NoActivity({ problem }: { problem: AnswerError | null }): JSX.Element {
   if (problem?.code !== 'PROTOCOL_VERSION') return <Loading problem={problem} />;
   return <p class="problem">The server is too old to list changes on this page. Ask whoever runs it to update it.</p>;

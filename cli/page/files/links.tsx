@@ -34,7 +34,7 @@ import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 const REFRESH_MS = 5_000;
-/** The trackers read the files of each fixed link for this. */
+/** The poll interval of the list with `check`, for which the trackers read the files of each fixed link. */
 const CHECK_MS = 15_000;
 const DAYS_MAX = LINK_TTL_MS_MAX / DAY_MS;
 const KEPT_FOR_30_DAYS = 'If a file is changed or deleted, this link offers the old version for only 30 more days.';
@@ -48,7 +48,7 @@ export function useLinks(groupId: string) {
   return useAnswer('list_links', { group_id: groupId }, REFRESH_MS);
 }
 
-/** Shown only to those who may make a link, once a gateway runs. */
+/** The "Make a link" button. It is shown only to those who may create links, once a gateway runs. */
 export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<EntryRow, 'path' | 'kind'> }) {
   const { answer } = useLinks(groupId);
   if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;

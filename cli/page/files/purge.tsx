@@ -1,4 +1,4 @@
-// Deleting a row of the Trash for good. The button appears only once the dialog has said what goes and what stays.
+// Purging a row of the Trash. The button appears only once the dialog has shown what is deleted and what stays.
 import { useEffect, useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import type { Purged } from '../../../codec/control/purge-api.ts';

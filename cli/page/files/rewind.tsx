@@ -81,7 +81,10 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
   );
 }
 
-/** "restores 2 files and removes 1 file", or null for no effect. Folders are counted only if no file changes. */
+/**
+ * Describes a rewind's effect, such as "restores 2 files and removes 1 file"; null for none. Folders are counted only
+ * if no file changes.
+ */
 function effectOf(
   { restored, removed, directories }: Rewound,
   [restore, remove, change]: readonly [string, string, string],
@@ -102,7 +105,7 @@ function tellOutcome(done: Rewound): void {
     tellFailed(`${nameFiles(unavailable)} could not be restored, because no computer has the earlier content.`);
 }
 
-/** "a.txt", or "a.txt and 2 other files". */
+/** Summarises paths: "a.txt", or "a.txt and 2 other files". */
 function nameFiles(paths: readonly string[]): string {
   return paths.length === 1 ? paths[0]! : `${paths[0]} and ${plural(paths.length - 1, 'other file')}`;
 }

@@ -21,7 +21,7 @@ interface SpaceProps {
   readonly onDone: () => void;
 }
 
-/** For entries of a group that has a folder here. */
+/** The pin and free buttons, for entries of a group that has a folder here. */
 export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
   const synced = entries.filter(({ state }) => state !== 'ignored');
   const absent = synced.filter(({ state, note }) => state !== 'synced' || note !== null);
@@ -49,7 +49,7 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
   );
 }
 
-/** The rows show the download. @returns whether it succeeded. */
+/** Pins paths without waiting, since the rows show the download. @returns whether it succeeded. */
 export function pin(group_id: string, paths: string[]): Promise<boolean> {
   return attempt(async () => {
     const { files, size } = await ask('pin', { group_id, paths, detach: true });
@@ -58,7 +58,7 @@ export function pin(group_id: string, paths: string[]): Promise<boolean> {
   });
 }
 
-/** The reasons of files that stay are shown until the user closes them. @returns whether it succeeded. */
+/** Frees paths. If files stay, a dialog shows the reasons. @returns whether it succeeded. */
 export function free(group_id: string, paths: string[]): Promise<boolean> {
   return attempt(async () => {
     const result = await ask('free', { group_id, paths });
@@ -72,7 +72,7 @@ export function free(group_id: string, paths: string[]): Promise<boolean> {
   });
 }
 
-/** Of a file, or the least of any file in a directory. Shown only when one broken disk would lose a file. */
+/** A badge for a file with fewer than two copies, or a directory with such a file: one broken disk would lose it. */
 export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
   const copies = file?.copies ?? totals?.copies ?? null;
   if (copies === null || copies >= 2) return null;
@@ -80,7 +80,10 @@ export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
   return <span class="badge">{file ? text : `has files with ${text}`}</span>;
 }
 
-/** @param progress changes when a computer has caught up. A warning is then checked at once, without waiting for the next poll. */
+/**
+ * Warns of a group's files with too few copies.
+ * @param progress changes when a computer has caught up, which rechecks the warning without waiting for the next poll.
+ */
 export function CopyWarning({ groupId, progress }: { groupId: string; progress: string }) {
   const { answer, problem, refresh } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
   const warnings = problem ? [] : copyWarnings(answer);
@@ -99,7 +102,7 @@ export function CopyWarning({ groupId, progress }: { groupId: string; progress: 
   );
 }
 
-/** The trackers sort directories as if they had no size, and put them first. */
+/** Sorts a listing's directories by total size. The trackers put them first, but sort them as if they had no size. */
 export function withDirectoriesBySize(entries: readonly EntryRow[], isDescending: boolean): EntryRow[] {
   const sizeOf = ({ totals }: EntryRow): number => (totals?.size ?? 0) * (isDescending ? -1 : 1);
   const directories = entries.filter(({ kind }) => kind === 'directory').sort((a, b) => sizeOf(a) - sizeOf(b));

@@ -3,8 +3,8 @@ import { ask } from '../api/server.ts';
 import { tellFailed } from '../widgets/notices.tsx';
 
 /**
- * After an undo, a restore or a rewind: warns of such links at, below or above a path ('' for the whole group). That
- * change stands, so a failure here is no error.
+ * Warns of such suspended links at, below or above a path ('' for the whole group). It runs after a successful undo,
+ * restore or rewind, so it ignores failures.
  */
 export async function warnOfSuspendedLinks(groupId: string, around: string): Promise<void> {
   const listed = await ask('list_links', { group_id: groupId }).catch(() => null);

@@ -1,19 +1,19 @@
-// An entry's icon or thumbnail, asked for when it comes near the screen. It arrives as the answer to a question, because an <img> cannot
-// send the local page's key.
+// An entry's icon or thumbnail, requested when it nears the viewport. The picture arrives in an RPC result, because an
+// <img> cannot send the local page's key.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { ask } from '../api/server.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 
-/** A browser has six connections to a server, and the page needs the others. */
+/** The most concurrent requests. A browser has six connections to a server, and the page needs the others. */
 const AT_ONCE = 3;
-/** About two rows. */
+/** The prefetch margin below the viewport: about two rows. */
 const NEAR = '300px';
-/** After a failure, such as that no holder is online. */
+/** The pause after a failure, for example when no holder is online. */
 const RETRY_MS = 10_000;
 
-/** By tile. */
+/** The queued requests, by tile. */
 const waiting = new Map<Element, () => Promise<void>>();
 let runningCount = 0;
 
@@ -52,7 +52,7 @@ function whenNear(element: Element, work: (signal: AbortSignal) => Promise<void>
     (changes) => {
       if (changes.at(-1)!.isIntersecting) waiting.set(element, job);
       else waiting.delete(element);
-      // After the other tiles' observers, which are called in no particular order.
+      // Deferred until the other tiles' observers have run, which happens in no particular order.
       setTimeout(runNext);
     },
     { rootMargin: `0px 0px ${NEAR}` },
@@ -65,7 +65,7 @@ function whenNear(element: Element, work: (signal: AbortSignal) => Promise<void>
   };
 }
 
-/** In reading order. */
+/** Starts the first queued request in reading order, if a slot is free. */
 function runNext(): void {
   if (waiting.size === 0 || runningCount === AT_ONCE) return;
   const first = [...waiting.keys()].reduce((a, b) =>

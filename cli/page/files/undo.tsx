@@ -1,4 +1,4 @@
-// Undoes one change of the history, after saying what that will do.
+// Undoes one change of the history, after a preview of the effect.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Activity, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';

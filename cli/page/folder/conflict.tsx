@@ -84,7 +84,7 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
   );
 }
 
-/** null: there is no whole text to compare. */
+/** Loads a file's text for the diff. Returns null unless the whole text is available. */
 function useWholeText(file: ViewedFile | null | undefined): string | null {
   const isText = !!file && ['text', 'markdown', 'csv'].includes(previewKindOf(file.path));
   const read = useLoaded(file?.key ?? '', async (signal) => (isText ? readText(file, TEXT_BYTES_MAX, signal) : null));

@@ -7,10 +7,13 @@ import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { Some } from '../widgets/some.tsx';
 
-/** It shows files as the viewer does. */
+/** Loaded lazily, since it uses the viewer's code. */
 const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);
 
-/** The daemon lists a resolved conflict until its scanner is sure that the copy is gone. A new one may get the same name. */
+/**
+ * How long a resolved conflict is hidden. The daemon lists it until the scanner is sure that the copy is gone, and a
+ * new conflict may get the same name.
+ */
 const RESOLVED_HIDDEN_MS = 10_000;
 
 interface Conflict {
@@ -20,7 +23,7 @@ interface Conflict {
 
 interface Props {
   readonly groupId: string;
-  /** At least one. */
+  /** Not empty. */
   readonly conflicts: readonly Conflict[];
   readonly onChanged: () => Promise<void>;
 }

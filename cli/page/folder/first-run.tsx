@@ -24,12 +24,12 @@ interface FirstRun {
   /** The invitation's group. */
   readonly groupId?: string | null;
   readonly folder?: string;
-  /** About that folder. */
+  /** The daemon's advice about that folder. */
   readonly note?: string;
   readonly warning?: string | null;
 }
 
-/** null: no set-up is under way. */
+/** The state of the set-up; null if none is under way. */
 export const firstRun = signal<FirstRun | null>(null);
 
 /** Resumes an unfinished set-up. */
@@ -82,7 +82,10 @@ export function FirstRunStep() {
   return <FoldersStep groupIds={own.map(({ group_id }) => group_id)} />;
 }
 
-/** The top folder is set last, so that no group arrives for which the user is about to name a directory. */
+/**
+ * The step that chooses the folders. It sets the top folder last, so that no group is provisioned for which the user is
+ * about to name a directory.
+ */
 function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
   /** `top` null: the server is too old for a top folder, or none of the user's groups would appear in one. */
   const [offer, setOffer] = useState<{ top: string | null } | null>(null);
@@ -156,7 +159,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
 interface GroupFolderProps {
   readonly groupIds: readonly string[];
   readonly onSynced: (groupId: string, folder: string) => void;
-  /** The way out. */
+  /** The button that leaves this step. */
   readonly children: preact.ComponentChildren;
 }
 
@@ -203,7 +206,7 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   );
 }
 
-/** It is skipped if the program starts at login already. */
+/** The step that offers to start at login. It is skipped if the program already does. */
 function AtLoginStep() {
   const [isNeeded, setIsNeeded] = useState(false);
   const [isWanted, setIsWanted] = useState(true);
@@ -237,7 +240,7 @@ interface StepProps {
   readonly children: preact.ComponentChildren;
 }
 
-/** The first control has the focus, so that Enter submits. */
+/** One step's form. Its first control has the focus, so that Enter submits. */
 function Step({ title, action, onSubmit, children }: StepProps) {
   const form = useRef<HTMLFormElement>(null);
   const { isBusy, submit } = useSubmit(async () => (await attempt(onSubmit)) && forgetErrors(null));

@@ -28,10 +28,14 @@ interface Question {
 }
 
 export interface FirstSyncFlow {
-  /** The caller renders it. */
+  /** The dialog, which the caller renders. */
   readonly dialog: ComponentChildren;
   readonly confirm: (question: Question) => Promise<boolean>;
-  /** Asks first if the directory has files, or the group does not fit. @returns false if the user went back. @throws AnswerError */
+  /**
+   * Starts syncing, after a prompt if the directory has files or the group does not fit.
+   * @returns false if the user went back.
+   * @throws AnswerError
+   */
   readonly start: (groupId: string, path: string) => Promise<boolean>;
 }
 
@@ -50,7 +54,7 @@ export function useFirstSync(): FirstSyncFlow {
   return { dialog: open && <FirstSyncDialog key={open.path} {...open} />, confirm, start };
 }
 
-/** The directory's files, after the user has decided about its .gitignore. */
+/** Previews a first sync, after offering to apply the directory's .gitignore. */
 async function previewWithOffer(group_id: string, path: string): Promise<FirstSync | null> {
   const { first } = await ask('preview_sync', { group_id, path });
   if (!first?.unused_gitignore?.may_turn_on) return first;

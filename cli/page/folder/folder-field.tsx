@@ -10,7 +10,7 @@ interface ChoiceProps {
   readonly onChosen: (path: string) => void;
 }
 
-/** It offers neither the home directory nor the top of the disk. */
+/** A directory picker. It offers neither the home directory nor the root. */
 export function FolderChooser({ newName, onChosen }: ChoiceProps) {
   return (
     <Chooser start="" onFile={null}>

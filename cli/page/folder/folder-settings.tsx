@@ -65,7 +65,7 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
   );
 }
 
-/** The most specific entry at or above the path decides, as in the daemon. */
+/** Reports whether a path is selected. The most specific entry at or above it decides, as in the daemon. */
 function isChosen(path: string, selection: Selection): boolean {
   if (path === '') return selection.only.length === 0;
   const isNamed = selection.only.includes(path) || selection.pinned?.includes(path) === true;
@@ -131,7 +131,7 @@ function Directories(props: DirectoriesProps) {
   );
 }
 
-/** A pasted path inside the folder becomes the rule for that path. */
+/** Converts typed text to a rule. A pasted path inside the folder becomes the rule for that path. */
 function ruleOf(typed: string, root: string | null): string {
   const text = withSeparators(
     typed
@@ -144,7 +144,7 @@ function ruleOf(typed: string, root: string | null): string {
   return prefix === undefined ? text.replace(/^\.\//, '/') : text.slice(prefix.length - 1);
 }
 
-/** Removing or negating a rule of the group publishes other members' files, which cannot be undone. */
+/** Prompts before a group's rule is removed or negated. That publishes other members' files, which cannot be undone. */
 async function confirmLifting(groupId: string, pattern: string): Promise<boolean> {
   const choices = ['Go back', 'Share them'];
   return (
@@ -153,7 +153,7 @@ async function confirmLifting(groupId: string, pattern: string): Promise<boolean
   );
 }
 
-/** @param root the synced folder, if there is one. */
+/** Lists and edits the ignore rules. @param root the synced folder, if there is one. */
 export function IgnoreRules({
   groupId,
   isManager,

@@ -1,4 +1,4 @@
-// The folders of this computer: synced ones with a link to their group, and those that only receive or only send.
+// The folders of this computer: two-way, receive-only and send-only.
 
 import { plainText } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
@@ -56,7 +56,7 @@ const DIRECTIONS: Readonly<Record<FolderRow['mode'], string>> = {
   send: 'only sends',
 };
 
-/** A synced folder is stopped in its group's settings, which say what that means. */
+/** Stops a one-way folder. A synced folder is stopped in its group's settings, which explain the effect. */
 function StopButton({
   folder: { group_id, path, mode },
   onStopped,

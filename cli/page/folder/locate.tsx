@@ -51,7 +51,10 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
   );
 }
 
-/** The moved folder itself needs no question. Any other directory does, because its files would be published. */
+/**
+ * Prompts before a directory replaces the missing folder, because its files would be published. The moved folder itself
+ * needs no prompt.
+ */
 async function isConfirmed(
   { group_id, path: before }: FolderRow,
   path: string,

@@ -37,7 +37,7 @@ const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
 interface StatusProps {
   readonly folder: SyncedFolder;
   readonly troubles: readonly Trouble[];
-  /** The daemon did not answer the last request. */
+  /** The daemon did not respond to the last request. */
   readonly isStale: boolean;
   readonly onChanged: () => Promise<void>;
 }
@@ -133,7 +133,7 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
   );
 }
 
-/** @param kept a keeper's folder, which can become two-way. */
+/** Offers to sync a group with a folder. @param kept a keeper's folder, which can become two-way. */
 export function SyncOffer({
   groupId,
   kept: known,

@@ -17,7 +17,7 @@ import { FolderField, within } from './folder-field.tsx';
 
 const REFRESH_MS = 3_000;
 const STORAGE_KEY = 'mini-torrent postponed groups';
-/** For a server without a name. */
+/** The top folder's name if the server has no display name. */
 const DEFAULT_NAME = 'Team folders';
 
 /** The ids of the waiting groups that only "This computer" shows. */
@@ -27,7 +27,10 @@ export function inHome(name: string): string {
   return within(computer.value?.home ?? '', name);
 }
 
-/** @throws AnswerError; PROTOCOL_VERSION if the server is too old for a top folder. */
+/**
+ * Returns the default path of the top folder.
+ * @throws AnswerError; PROTOCOL_VERSION if the server is too old for a top folder.
+ */
 export async function proposeTopFolder(): Promise<string> {
   const { display_name } = await ask('find_display_name', { of: { kind: 'server' } });
   return inHome(directoryName(display_name ?? DEFAULT_NAME, []));
@@ -38,7 +41,7 @@ export function TopFolderField({ path, onInput }: { path: string; onInput: (path
   return <FolderField label="Folder for your groups" path={path} newName={newName} onChosen={onInput} />;
 }
 
-/** Above every other view. */
+/** The banner of waiting groups, above every view but "This computer". */
 export function WaitingBar() {
   const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
   const hidden = postponed.value ?? localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
@@ -97,7 +100,7 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
   );
 }
 
-/** The part of "This computer". */
+/** The top folder's section of "This computer". */
 export function TopFolderSettings() {
   const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
   /** null: the dialog is closed. */

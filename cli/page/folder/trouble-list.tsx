@@ -1,4 +1,4 @@
-// A folder's troubles below its status line, each with the button that resolves it.
+// A folder's problems below its status line, each with the button that resolves it.
 import { useState } from 'preact/hooks';
 import { parentOf } from '../../render/paths.ts';
 import { ask, request } from '../api/server.ts';
@@ -39,7 +39,7 @@ export function TroubleList({ troubles, ...props }: FolderProps & { readonly tro
   );
 }
 
-/** Each name opens the viewer, which has the file's versions and Remove. */
+/** Lists the affected files. Each name opens the viewer, which has the file's versions and Remove. */
 function Files({ groupId, paths }: { groupId: string; paths: readonly string[] }) {
   const [count, setCount] = useState(SHOWN_AT_FIRST);
   return (
@@ -94,7 +94,7 @@ function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderP
   }
 }
 
-/** The gateway's page can rename a file that this disk cannot store. */
+/** Opens the directory on the gateway's page, which can rename a file that this disk cannot store. */
 function GatewayLink({ groupId, directory }: { groupId: string; directory: string }) {
   const url = useLinks(groupId).answer?.gateway_url;
   if (!url) return null;

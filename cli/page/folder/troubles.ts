@@ -1,4 +1,4 @@
-// Turns a folder's status into what the page says: each cause once, with its files and its remedy. It is pure.
+// Converts a folder's status to the page's texts: each cause once, with its files and its remedy. Pure.
 import { causeOf, type Explanation, explain, hasCause } from '../../../codec/causes/causes.ts';
 import type { FolderRow, Waiting } from '../../../codec/control/folder-api.ts';
 import { asSentence } from '../../../codec/text/sentence.ts';
@@ -12,8 +12,9 @@ export interface Trouble extends Explanation {
 type Status = Pick<FolderRow, 'troubles'> & { readonly waiting?: readonly Waiting[] | undefined };
 
 /**
- * Leaves out what has its own place on the page: the guard's question, the files that wait for a decision, and the server's outage.
- * @param isServerDown the banner says so.
+ * Groups a folder's problems by cause. It omits what has its own place on the page: the guard's prompt, the files that
+ * wait for a decision, and the server's outage.
+ * @param isServerDown the outage banner is shown.
  */
 export function troublesOf(folder: Status, isServerDown: boolean): Trouble[] {
   const asked = new Set(folder.waiting?.map(({ path }) => path));
@@ -42,7 +43,7 @@ function troubleAt(file: string | null, { title, text, severity, remedy }: Expla
   };
 }
 
-/** What follows "Your folder ~/Team:". */
+/** Returns the status text that follows "Your folder ~/Team:". */
 export function summaryOf(folder: FolderRow): string {
   const { status, pending } = folder;
   const troubles = troublesOf(folder, false);

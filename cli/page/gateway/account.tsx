@@ -43,7 +43,10 @@ export function AccountView() {
   );
 }
 
-/** As invitations and links have it. This browser may have come by another name, such as a local IP address. */
+/**
+ * Shows the gateway's public URL, as in invitations and links. This browser may have used another, such as a local IP
+ * address.
+ */
 function PublicAddress() {
   const own = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
   const url = useAnswer('list_links', own ? { group_id: own.group_id } : null, ADDRESS_MS).answer?.gateway_url;

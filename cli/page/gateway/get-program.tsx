@@ -1,4 +1,5 @@
-// "Sync to this computer": the download for the visitor's system, and the code that the program will ask for. It uses no invitation up.
+// "Sync to this computer": the download for the visitor's system, and the code that the program will prompt for. It
+// consumes no invitation.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import { formatSize } from '../../render/numbers.ts';
@@ -12,7 +13,7 @@ const TITLE = 'Sync to this computer';
 /** There is no program for phones and tablets. */
 export const canRunProgram: boolean = !/Android|iPhone|iPad|CrOS/.test(navigator.userAgent);
 
-/** @param code an invitation's; null for a member who is logged in. */
+/** The button that opens the download dialog. @param code an invitation's; null for a member who is logged in. */
 export function GetProgram({ code, class: className = 'quiet-button' }: { code: string | null; class?: string }) {
   if (!canRunProgram) return null;
   return (
@@ -31,7 +32,10 @@ interface ProgramCode {
   readonly isLoginCode?: true;
 }
 
-/** A protected account gets a login code, so that the program asks for no other. Any other needs only the server's addresses. */
+/**
+ * Returns the code for a logged-in member. An account that needs a second factor gets a login code, so that the program
+ * prompts for no other; any other account needs only a server code.
+ */
 async function ownCode(): Promise<ProgramCode> {
   await refreshFactor();
   const status = factorStatus.value;

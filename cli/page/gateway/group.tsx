@@ -65,7 +65,9 @@ export function GatewayGroup({ groupId }: { groupId: string }) {
   );
 }
 
-/** As far as the gateway has sent them. The browser's own list shows when they are on the disk. */
+/**
+ * Lists running downloads, by how much the gateway has sent. The browser's own list shows when they are on the disk.
+ */
 export function RunningDownloads() {
   const running = downloads.value.filter(({ state }) => state === 'downloading');
   if (running.length === 0) return null;

@@ -6,7 +6,7 @@ import { attempt, forgetErrors } from '../widgets/notices.tsx';
 
 export interface Invitation {
   readonly code: string;
-  /** Null until the gateway has told. */
+  /** The invitation's author and groups; null until the gateway has responded. */
   readonly host: Awaited<ReturnType<typeof ask<'open_invitation'>>> | null;
 }
 

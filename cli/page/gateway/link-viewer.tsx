@@ -5,7 +5,7 @@ import { type Neighbour, noPreview, readBytes, type ViewedFile } from '../viewer
 import { Viewer } from '../viewer/viewer.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 
-/** Of a file's page, and of a converted picture in JSON. */
+/** The size limit of a file's page, and of a converted picture in JSON. */
 const ANSWER_BYTES_MAX = 4 * 2 ** 20;
 
 const root = document.body.appendChild(document.createElement('div'));
@@ -14,7 +14,7 @@ const about = document.getElementById('about')?.textContent;
 
 maskBidiInViews();
 
-/** @param name null closes it. */
+/** Shows the named file in the viewer; null closes it. */
 export function showViewer(name: string | null): void {
   if (name === null) return render(null, root);
   const file = files.find(({ path }) => path === name);
@@ -36,17 +36,20 @@ export function showViewer(name: string | null): void {
   );
 }
 
-/** The anchor's address names one version. */
+/** Builds the viewer's file from an anchor, whose URL names one version. */
 function fileOf({ href, dataset }: HTMLAnchorElement): ViewedFile {
   const url = `${href}?preview`;
-  // A browser does not say why a picture or a video failed, so the first byte is read here.
+  // A browser does not report why a picture or a video failed, so the first byte is read here.
   const locate = () => readBytes(url, 1, null).then(() => url);
   const convert = async (signal: AbortSignal) => JSON.parse(await readAnswer(`${href}?large`, signal));
   const resolve = (relative: string) => neighbourOf(href, relative);
   return { path: dataset.view!, size: Number(dataset.size), key: href, locate, convert, resolve };
 }
 
-/** @param from /f/<secret>/<version>/<top>/<path>. A link to one file has no path, and that file no neighbours. */
+/**
+ * Resolves a relative URL in a document to another file of the link.
+ * @param from /f/<secret>/<version>/<top>/<path>. A link to one file has no path, so nothing resolves.
+ */
 function neighbourOf(from: string, url: string): Neighbour | null {
   const [, , secret, , , ...names] = new URL(from).pathname.split('/');
   const path = names.length > 0 ? resolveRelative(names.map(decodeURIComponent).join('/'), url) : null;

@@ -109,7 +109,7 @@ export function Login() {
   );
 }
 
-/** For a user who is logged in. Any site can link to an invitation, so joining takes a click. */
+/** The invitation dialog for a logged-in user. Any site can link to an invitation, so joining takes a click. */
 export function Invited() {
   const opened = invitation.value;
   const close = () => {

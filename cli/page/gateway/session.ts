@@ -1,4 +1,4 @@
-// The browser's login at a gateway. The cookie is out of the page's reach, so the gateway is asked who is logged in.
+// The browser's login at a gateway. The page cannot read the cookie, so it queries the gateway for the user.
 import type { PageSession } from '../../../codec/control/page-api.ts';
 import { AnswerError, request } from '../api/server.ts';
 import { downloads, gatewaySession, keepFresh, refreshGroups, setIfNew, trouble, userId } from '../state/store.ts';
@@ -25,7 +25,10 @@ export async function refreshSession(): Promise<void> {
   }
 }
 
-/** Runs a request that ends the session and begins the next. An answer for the old cookie would show the login form meanwhile. */
+/**
+ * Runs a request that replaces the session. Polls are ignored meanwhile, since a response for the old cookie would show
+ * the login form.
+ */
 export async function renewSession(work: () => Promise<unknown>): Promise<void> {
   renewals++;
   await work().finally(() => renewals++);

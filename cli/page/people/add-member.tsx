@@ -13,7 +13,7 @@ const ROLES = {
   admin: 'Admin: also manages people',
 } as const;
 export type Role = keyof typeof ROLES;
-/** No id begins with it. */
+/** The value of the "Somebody else" option, which cannot be an id. */
 const SOMEBODY_ELSE = '*';
 
 interface AddProps {

@@ -1,4 +1,4 @@
-// Tells the user who has added them to which group, until they dismiss it. Each browser remembers that for itself.
+// Shows who has added the user to which group, until it is dismissed. Each browser remembers dismissals for itself.
 import { useState } from 'preact/hooks';
 import { orNull } from '../../../codec/or-null.ts';
 import { announcementsOf } from '../../render/people.ts';

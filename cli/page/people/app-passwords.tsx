@@ -29,7 +29,7 @@ const RIGHTS = {
 type Made = Result<ControlApi, 'create_app_password'>;
 
 interface AppPasswordsProps {
-  /** Null: the user's own, and a new one can be made. */
+  /** null lists the user's own app passwords, and allows creating one. */
   readonly groupId: string | null;
   readonly rows: readonly ComputerRow[];
   readonly mayRevoke: (userId: string) => boolean;

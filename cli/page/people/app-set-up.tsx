@@ -11,7 +11,10 @@ import { QrCode } from '../widgets/qr-code.tsx';
 import { CodeField } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
-/** The dialog belongs to no button, since those go once the app is on, and the codes must stay. */
+/**
+ * Whether the dialog is open. It belongs to no button, since the buttons disappear once the app is on, and the recovery
+ * codes must stay.
+ */
 const isOpen = signal(false);
 userId.subscribe(() => {
   isOpen.value = false;

@@ -19,7 +19,7 @@ import { AppPasswords } from './app-passwords.tsx';
 const COMPUTERS_MS = 5_000;
 
 interface ComputersProps {
-  /** Null: the user's own. */
+  /** null lists the user's own computers. */
   readonly groupId: string | null;
   /** Whether the user may retire the computers of this other member. */
   readonly mayRetire?: (userId: string) => boolean;

@@ -22,7 +22,7 @@ interface FieldProps {
   readonly required?: boolean;
 }
 
-/** The browser shows why a name is refused. */
+/** An input for a display name. The browser's validation shows why a name is refused. */
 export function DisplayNameField({ onInput, ...more }: FieldProps) {
   const take = (input: HTMLInputElement) => {
     const name = tidyDisplayName(input.value);

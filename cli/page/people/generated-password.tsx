@@ -1,4 +1,5 @@
-// The view that replaces a password which an operator has drawn, and therefore knows. It comes before every other view.
+// The view that replaces a password which an operator has generated, and therefore knows. It comes before every other
+// view.
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { unchangedPassword } from '../../../codec/text/new-password.ts';
@@ -10,7 +11,7 @@ import { type Around, PasswordField, requireNewPassword } from '../widgets/passw
 import { useSubmit } from '../widgets/submit.ts';
 
 interface Props {
-  /** The password of the login, unless the page was loaded since. */
+  /** The password of the login, unless the page was reloaded since. */
   readonly given: string | undefined;
   readonly around?: Around | undefined;
   /** The button that logs out. */

@@ -22,7 +22,7 @@ export function InviteButton({ groupId }: { groupId: string }) {
   );
 }
 
-/** Somebody who manages several groups chooses among them first. */
+/** The invitation flow. A user who manages several groups first chooses among them. */
 function Invite({ groupId, onClose }: { groupId: string; onClose: () => void }) {
   const [others] = useState(() =>
     (groups.value ?? []).map(({ group_id }) => group_id).filter((id) => id !== groupId && manages(id)),

@@ -20,9 +20,9 @@ const SERVER_CODE = 'Use the same name and password as in the browser.';
 
 interface JoinFormProps {
   readonly onJoined?: () => void;
-  /** The code admits nobody, but the daemon now knows its server. */
+  /** Called if the code admits nobody. The daemon then knows its server, so a login can follow. */
   readonly onLoginNeeded?: (why: string) => void;
-  /** The trackers have described the code. */
+  /** Called once the trackers have described the code. */
   readonly onOpened?: (opened: OpenedInvitation) => void;
 }
 

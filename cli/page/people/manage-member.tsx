@@ -24,7 +24,7 @@ interface ManageProps {
   readonly onDone: () => Promise<void>;
 }
 
-/** These actions are hard to undo, so they take a second click. */
+/** Opens the dialog that manages a member. Its actions are hard to undo, so they take this extra click. */
 export function ManageButton(props: ManageProps) {
   return (
     <DialogButton text="Manage" label={`Manage ${nameWithId(props.member.user_id, props.member.display_name)}`}>

@@ -27,12 +27,12 @@ export function NewGroup() {
 function NewGroupDialog({ onClose }: { onClose: () => void }) {
   const [typedName, setTypedName] = useState('');
   const [typedId, setTypedId] = useState<string | null>(null);
-  // The list of the first moment: after a lost answer, a second click must not create `sales-2`.
+  // Captured once: after a lost response, a second click must not create `sales-2`.
   const [taken] = useState(
     () => groups.value?.flatMap(({ group_id, display_name = group_id }) => [group_id, display_name]) ?? [],
   );
   const name = tidyDisplayName(typedName);
-  // Somebody who types a group's id as the name is told that it exists.
+  // A name that equals an existing id stays as it is, so that the user gets the error that the group exists.
   const id = typedId ?? (groups.value?.some(({ group_id }) => group_id === name) ? name : proposedId(name, taken));
   const create = async () => {
     if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
@@ -52,7 +52,7 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
   );
 }
 
-/** While trackers are being upgraded, the group is created without its name. */
+/** Creates a team group. While the trackers are too old for display names, it omits the name. */
 async function createGroup(group_id: string, name: string): Promise<void> {
   const group = { group_id, team: true };
   try {

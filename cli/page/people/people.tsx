@@ -129,7 +129,7 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
   );
 }
 
-/** @param groupId null: those that the user has made. */
+/** Lists a group's valid invitations, or the user's own if `groupId` is null. */
 export function Invitations({ groupId }: { groupId: string | null }) {
   const { answer, refresh } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.invitations.length === 0) return null;
@@ -163,7 +163,7 @@ export function Invitations({ groupId }: { groupId: string | null }) {
   );
 }
 
-/** @param groupId the group whose page shows it, or null. */
+/** Describes an invitation's author or groups. @param groupId the group whose page shows it, or null. */
 function describeInvitation(
   invitation: Parameters<typeof groupIdsOf>[0] & { user_id: string },
   groupId: string | null,

@@ -1,4 +1,4 @@
-// The account's second factor: its state, turning it on and off, login codes, and the banner that asks for attention.
+// The account's second factor: its state, turning it on and off, login codes, and its warning banner.
 import { useEffect, useState } from 'preact/hooks';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { plural } from '../../render/numbers.ts';
@@ -14,7 +14,7 @@ import { CodeField } from '../widgets/second-proof.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { openAppSetUp } from './app-set-up.tsx';
 
-/** With this many, the page says how to get new ones. */
+/** With this many or fewer left, the page explains how to get new recovery codes. */
 const FEW_RECOVERY_CODES = 3;
 const ACCOUNT_VIEW = isGateway ? 'Account' : 'This computer';
 
@@ -95,7 +95,10 @@ function LoginCode({ onClose }: { onClose: () => void }) {
   );
 }
 
-/** It stays until its cause is gone: a browser's login expires, and without an app only somebody else could then help. */
+/**
+ * The banner for a blocked or missing authenticator app. It cannot be dismissed: a browser's login expires, and without
+ * an app only somebody else could then help.
+ */
 export function FactorBanner() {
   const status = factorStatus.value;
   if (status?.blocked) {

@@ -1,18 +1,21 @@
-// Whether the user has logged in on this page with a password that an operator has drawn.
+// Whether the user has logged in on this page with a password that an operator has generated.
 import { signal } from '@preact/signals';
 import { AnswerError, ask } from '../api/server.ts';
 import { userId } from './store.ts';
 
-/** Holds the user's name, so that reloading the page does not skip the change. A computer that a script has logged in is not asked. */
+/**
+ * Holds the user's name, so that reloading the page does not skip the change. After a script's login there is no
+ * prompt.
+ */
 const STORAGE_KEY = 'mini-torrent drawn password';
 
 interface GeneratedPassword {
   readonly userId: string;
-  /** In memory only. */
+  /** The generated password, kept in memory only. */
   readonly given?: string;
 }
 
-/** It concerns only the user whom it names. */
+/** The pending password change. It applies only to the user whom it names. */
 export const generatedPassword = signal<GeneratedPassword | null>(null);
 
 export function setGeneratedPassword(generated: GeneratedPassword | null): void {
@@ -21,7 +24,7 @@ export function setGeneratedPassword(generated: GeneratedPassword | null): void 
   else localStorage.setItem(STORAGE_KEY, generated.userId);
 }
 
-/** After a login. A server that does not answer, or is older, demands no change. */
+/** Checks after a login whether the password must be replaced. An unresponsive or older server requires no change. */
 export async function checkGeneratedPassword(login: GeneratedPassword): Promise<void> {
   try {
     setGeneratedPassword((await ask('password_status', {})).is_drawn ? login : null);

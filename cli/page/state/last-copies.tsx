@@ -6,7 +6,10 @@ import { Loading, useAnswer } from './live.tsx';
 const REFRESH_MS = 5_000;
 const LISTED_MAX = 10;
 
-/** @param userId the member whose computers leave; null: this computer, which stays in the group. */
+/**
+ * Lists the files that only the leaving computers have.
+ * @param userId the member whose computers leave; null: this computer, which stays in the group.
+ */
 export function LastCopies({ groupId, userId }: { groupId: string; userId: string | null }) {
   const { answer, problem } = useAnswer('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
@@ -18,7 +21,7 @@ export function LastCopies({ groupId, userId }: { groupId: string; userId: strin
 
 interface CopyListProps {
   readonly copies: readonly OnlyCopy[];
-  /** How many more there are. */
+  /** The number of files that `copies` omits. */
   readonly unnamed: number | undefined;
   readonly sentence: (count: number) => string;
 }

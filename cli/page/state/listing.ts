@@ -33,7 +33,7 @@ export function useListing(group_id: string, query: Query) {
   return { listing: loader.listing.value, problem: loader.problem.value, showMore: () => loader.load(1) };
 }
 
-/** undefined: not known yet; null: the group has no such entry. */
+/** Returns one entry, kept up to date: undefined while it loads, null if the group lacks it. */
 export function useEntry(groupId: string, path: string): EntryRow | null | undefined {
   const { listing } = useListing(groupId, { ...childrenOf(path), scope: 'entry' });
   return listing ? (listing.entries[0] ?? null) : undefined;
@@ -55,7 +55,7 @@ class Loader {
     if (performance.now() >= this.#restsUntilMs) await this.load();
   }
 
-  /** @param more 1: appends a page; 0: loads all shown pages again. */
+  /** Loads the listing. @param more 1 appends a page; 0 reloads all shown pages. */
   async load(more: 0 | 1 = 0): Promise<void> {
     const number = ++this.#loadCount;
     const beganMs = performance.now();

@@ -1,4 +1,4 @@
-// A daemon query whose answer is refreshed while its view is visible.
+// A daemon query whose result is refreshed while its view is visible.
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
@@ -11,7 +11,7 @@ const REST_FACTOR = 10;
 const REST_MS_MAX = 20_000;
 
 export interface Live<R> {
-  /** Null: none came yet. */
+  /** The latest result; null before the first. */
   readonly answer: R | null;
   /** The error of the last request. */
   readonly problem: AnswerError | null;
@@ -19,7 +19,7 @@ export interface Live<R> {
   readonly refresh: () => Promise<void>;
 }
 
-/** @param params null: there is nothing to ask. */
+/** Polls a control method while the component is mounted. @param params null disables the query. */
 export function useAnswer<M extends keyof ControlApi & string>(
   method: M,
   params: Params<ControlApi, M> | null,
@@ -52,7 +52,7 @@ export function useAnswer<M extends keyof ControlApi & string>(
   return { answer: answer.value, problem: problem.value, refresh };
 }
 
-/** The placeholder for a pending answer. */
+/** The placeholder for a pending or failed query. */
 export function Loading({ problem }: { problem: AnswerError | null }) {
   if (problem === null) return <p class="quiet loading">Loading …</p>;
   if (isInBanner(problem)) return <p class="quiet loading">This cannot be shown right now.</p>;

@@ -30,7 +30,7 @@ export function groupName(id: string): string {
   return displayNameOfGroup(id) ?? id;
 }
 
-/** With the id, for places that give access or say who did something. */
+/** Returns a person's name with the id, for places that give access or show who did something. */
 export function personLabel(id: string): string {
   return nameWithId(id, displayNameOfPerson(id));
 }
@@ -39,7 +39,10 @@ export function groupLabel(id: string): string {
   return nameWithId(id, displayNameOfGroup(id));
 }
 
-/** Earlier answers stay while no tracker answers. Older daemons and trackers have no names. */
+/**
+ * Reloads the names of the server and the colleagues. The old values stay while no tracker responds. Older daemons and
+ * trackers have no names.
+ */
 export async function refreshNames(): Promise<void> {
   const asker = userId.value;
   const [server, people] = await Promise.allSettled([

@@ -12,10 +12,10 @@ const HEALTH_MS = 10_000;
 
 export type Health = Result<ControlApi, 'operator_status'>;
 
-/** Null until it is known, and with trackers that have no operators. */
+/** The user's role; null until it is known, and with trackers that have no operators. */
 export const role = signal<Result<ControlApi, 'operator_role'> | null>(null);
 export const isOperator = computed(() => role.value?.operator === true);
-/** Null also after a failed request, so that an old answer never shows as good. */
+/** The server's health. It is null after a failed request, so that a stale result never shows as good. */
 export const health = signal<Health | null>(null);
 export const healthProblem = signal<AnswerError | null>(null);
 /** The warnings that are more than advice about a policy. */

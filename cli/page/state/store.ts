@@ -13,7 +13,7 @@ type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
 
 export const hasKey = isGateway || takeKey();
-/** At a gateway, in place of `status`. */
+/** The session at a gateway, which replaces `status` there. */
 export const gatewaySession = signal<PageSession | null>(null);
 export const computer = signal<Computer | null>(null);
 export const status = signal<Status | null>(null);
@@ -22,14 +22,14 @@ export const groups = signal<readonly Group[] | null>(null);
 export const groupsProblem = signal<AnswerError | null>(null);
 /** The groups that have a folder on this computer. The daemon knows them without a tracker. */
 export const localGroups = signal<readonly string[]>([]);
-/** People who ask to join, by the group that the user manages. */
+/** The number of join requests for each group that the user manages. */
 export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
-/** Why the daemon or the page's server does not answer; null: it does. */
+/** Why the daemon or the page's server does not respond; null while it does. */
 export const trouble = signal<AnswerError | null>(null);
 export const userId = computed(() => (status.value ?? gatewaySession.value)?.user_id ?? null);
 export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && trouble.value === null);
-/** Consecutive answers without a leader. One or two are just an election. */
+/** The number of consecutive polls without a leader. One or two are just an election. */
 const leaderless = signal(0);
 /** Whether the daemon or the gateway has no tracker, or none with a quorum. */
 export const isServerDown = computed(() =>

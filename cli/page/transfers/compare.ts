@@ -25,16 +25,19 @@ export interface Destination {
   readonly directory: string;
   add(path: string, content: File): Task;
   makeDirectory(path: string): Task;
-  /** Called before the question, so that the task can refuse to replace a version that nobody was asked about. */
+  /**
+   * Creates the task that replaces an entry. It is called before the prompt, so that the task can refuse to replace a
+   * version that the prompt did not cover.
+   */
   replace(entry: EntryRow, content: File): Promise<Task>;
 }
 
-/** One save of the editor. It bypasses the queue, since its user waits for the answer. */
+/** One save of the editor. It bypasses the queue, since the user waits for the result. */
 export interface Save {
   readonly groupId: string;
   readonly path: string;
   readonly content: Blob;
-  /** Of the version that was edited. null: the path must be free. */
+  /** The SHA-1 of the version that was edited. null: the path must be free. */
   readonly replacedSha1: string | null;
   readonly signal: AbortSignal;
 }
@@ -44,7 +47,7 @@ interface Taken {
   readonly path: string;
   readonly content: File;
   readonly entry: EntryRow;
-  /** null: it is no file, or its name differs in case. */
+  /** null if the entry is not a file, or its name differs in case. */
   readonly replacing: Task | null;
 }
 
@@ -96,7 +99,7 @@ export async function planDrop(
   return plans;
 }
 
-/** `plan (2).txt` */
+/** Inserts a number before the extension: `plan (2).txt`. */
 export function numbered(path: string, number: number): string {
   return path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
 }
@@ -106,13 +109,16 @@ async function isEqual(file: File, entry: EntryRow, signal: AbortSignal): Promis
   return (await sha1Of(file, signal).catch(() => null)) === entry.file.sha1;
 }
 
-/** @returns null if the group lists the file but has no copy, since its user may delete a file that was skipped. */
+/**
+ * Returns the skip reason for a file that equals the group's. Returns null if the group has no copy of it, since the
+ * user may delete a file that was skipped.
+ */
 function skipOfEqual({ state, file }: EntryRow): Skip | null {
   if (state === 'synced' || state === 'here' || file!.seeders > 0) return EQUAL;
   return file!.copies > 0 ? EQUAL_OFFLINE : null;
 }
 
-/** @throws AnswerError STOPPED if the dialog is closed. */
+/** Prompts for what to do with the files whose names are taken. @throws AnswerError STOPPED if the dialog is closed. */
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
   const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, changed_at } }) => {
@@ -137,7 +143,7 @@ function folded(path: string): string {
   return path.toLowerCase();
 }
 
-/** What the group has at some paths, with few requests. */
+/** A cache of the group's entries at some paths, filled with few requests. */
 class Listing {
   readonly #destination: Destination;
   readonly #list: (query: Query, after?: Page['next']) => Promise<Page>;
@@ -158,7 +164,7 @@ class Listing {
     };
   }
 
-  /** Lists the directories of these paths, except one that has more pages than it has paths here. */
+  /** Lists the parent directories of these paths, except where single lookups take fewer requests. */
   async load(paths: readonly string[]): Promise<void> {
     for (const [directory, { length }] of groupBy(paths, parentOf)) {
       if (await this.#isMissing(directory)) continue;

@@ -15,10 +15,13 @@ export const UNREADABLE = {
 
 export const OS_METADATA: Skip = { skipped: 'This is a file manager’s system file.' };
 const OS_METADATA_NAME = /(^|\/)(\.DS_Store|Icon\r|(eht|T)humbs\.db|[dD]esktop\.ini)$/;
-/** RFC 1740, appendix B. A user may call a file `._notes.txt` too, and must then be told that it was not sent. */
+/**
+ * Identifies AppleDouble files (RFC 1740, appendix B). The name alone is not enough: a user's own `._notes.txt` must
+ * not be skipped as OS metadata.
+ */
 const APPLE_DOUBLE = { name: /(^|\/)\._[^/]*$/, magic: '0,5,22,7' };
 
-/** Whether a file manager left it in a directory about that directory. Folders ignore such files by default. */
+/** Reports whether the item is a file manager's metadata file. Folders ignore such files by default. */
 export async function isOsMetadata({ path, content }: DroppedItem): Promise<boolean> {
   if (!(content instanceof File)) return false;
   if (!APPLE_DOUBLE.name.test(path)) return OS_METADATA_NAME.test(path);
@@ -44,14 +47,17 @@ export function hasFiles({ dataTransfer }: DragEvent): boolean {
   return dataTransfer?.types.includes('Files') ?? false;
 }
 
-/** Where nothing takes a dropped file, a browser would leave the page and show the file. */
+/** Prevents the browser's default for an unhandled drop, which is to leave the page and show the file. */
 export function keepPageOnDrop(): void {
   for (const type of ['dragover', 'drop'] as const) {
     addEventListener(type, (event) => hasFiles(event) && event.preventDefault());
   }
 }
 
-/** A browser reports a file that it cannot send like a broken connection. @throws AnswerError */
+/**
+ * Checks that a file is still readable, since a browser reports an unreadable upload as a broken connection.
+ * @throws AnswerError
+ */
 export async function requireReadable(file: File): Promise<void> {
   try {
     await file.slice(0, 1).arrayBuffer();
@@ -60,7 +66,7 @@ export async function requireReadable(file: File): Promise<void> {
   }
 }
 
-/** 16 hex digits. */
+/** Returns 16 random hex digits. */
 export function randomWord(): string {
   return [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }

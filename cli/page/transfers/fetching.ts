@@ -16,17 +16,17 @@ interface Wanted {
   readonly version: number | null;
 }
 
-/** @param folder undefined: where downloads go. */
+/** Starts a download through the daemon. @param folder by default the user's download directory. */
 export async function download(file: Wanted, folder = computer.value?.downloads ?? ''): Promise<void> {
   await fetchTo(file, folder, `Downloading ${pathOf(file.file_name)} to ${shortPath(folder)}.`);
 }
 
-/** The copy that is here becomes the newest version, at its place; only what differs is fetched. */
+/** Updates the local copy to the newest version in place. Only the differences are fetched. */
 export async function update(group_id: string, { path, local_path }: EntryRow): Promise<void> {
   await fetchTo({ group_id, file_name: fileNameOf(path), version: null }, local_path!, `Updating ${path}.`);
 }
 
-/** The home directory is the `~` of every file manager. */
+/** Abbreviates the home directory in a path to `~`. */
 export function shortPath(path: string): string {
   const home = computer.value?.home ?? '';
   const isBelow = home !== '' && path.startsWith(home) && /^([/\\]|$)/.test(path.slice(home.length));
@@ -52,7 +52,7 @@ async function fetchTo(file: Wanted, destination: string, done: string): Promise
   await refreshDaemon();
 }
 
-/** `report.pdf` becomes `report (2).pdf`. */
+/** Starts a download under the first free numbered name: `report.pdf` becomes `report (2).pdf`. */
 async function beginBeside(name: string, destination: string, begin: (to: string) => Promise<unknown>): Promise<void> {
   const separator = destination.includes('\\') ? '\\' : '/';
   const isItself = destination.endsWith(`${separator}${name}`);

@@ -7,7 +7,7 @@ import { choose } from '../widgets/question.tsx';
 
 const MISSING_SHOWN_MAX = 10;
 
-/** A directory comes as a ZIP archive. */
+/** Has the browser download a file, or a directory as a ZIP archive. */
 export function save(group_id: string, path: string, version: number | null = null): Promise<boolean> {
   return attempt(async () => {
     const body = JSON.stringify({ group_id, path, ...(version !== null && { version }) });

@@ -40,7 +40,7 @@ export function PieceMap({ group_id, file_name }: { group_id: string; file_name:
   );
 }
 
-/** @param cells -1: missing; 0: here since before; n: came from member n. */
+/** Paints the map. @param cells -1: missing; 0: present from the start; n: came from member n. */
 function draw(canvas: HTMLCanvasElement, cells: readonly number[]): void {
   const width = canvas.parentElement!.clientWidth;
   const columns = Math.max(1, Math.floor((width + GAP_PX) / (CELL_PX + GAP_PX)));
@@ -62,7 +62,7 @@ function draw(canvas: HTMLCanvasElement, cells: readonly number[]): void {
   }
 }
 
-/** A canvas knows no variables: the browser resolves them on an element. */
+/** Returns a cell's colour. A canvas cannot use CSS variables, so they are resolved on the element. */
 function resolveColour(canvas: HTMLCanvasElement, cell: number): string {
   const name = cell < 0 ? 'missing' : cell === 0 ? 'here' : `peer-${((cell - 1) % COLOUR_COUNT) + 1}`;
   canvas.style.color = `var(--${name})`;

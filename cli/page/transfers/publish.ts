@@ -9,7 +9,7 @@ export interface PublishOptions {
   readonly force?: boolean;
 }
 
-/** @returns whether it was published; false: the user said no. */
+/** Publishes a file, prompting before it replaces a version. @returns false if the user declined. */
 export async function publish(name: string, send: (options: PublishOptions) => Promise<unknown>): Promise<boolean> {
   try {
     await send({});

@@ -10,7 +10,10 @@ import { canRetry, clear, isActive, type Row, retry, shownRows, stop } from './q
 const ROWS_PER_PAGE = 100;
 const LISTED_MAX = 5;
 
-/** `mt web` adds a file on this computer. A folder publishes it later, unless a rule ignores it, so that page does not say "sent". */
+/**
+ * The verb for a finished upload. `mt web` only adds a file on this computer; a folder publishes it later, unless a
+ * rule ignores it.
+ */
 type Verb = 'sent' | 'added';
 
 const SHARED_WORDS = {
@@ -25,7 +28,7 @@ const WORDS: Readonly<Record<Verb, Record<Row['state'], string>>> = {
   added: { ...SHARED_WORDS, sending: 'Adding', sent: 'Added', failed: 'Not added' },
 };
 
-/** @param staysOpen also lists the files after all have been sent. */
+/** Shows the upload queue. @param staysOpen keeps listing the files after all have been sent. */
 export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen?: boolean }) {
   const [shownCount, setShownCount] = useState(ROWS_PER_PAGE);
   const [openedAt, setOpenedAt] = useState<number | null>(null);

@@ -19,20 +19,20 @@ export const TEMPORARY = UNREACHABLE.code;
 const RETRY_MS = { first: 250, max: 3_000 } as const;
 const DRAW_MS = 100;
 const WITHOUT_TRACKERS = ['NO_QUORUM', 'TRACKER_UNREACHABLE', 'TIMEOUT', 'CLOSED', 'OVERLOADED', 'OUTCOME_UNKNOWN'];
-/** The rest of the batch would fail in the same way. */
+/** The errors with which the rest of the batch would also fail. */
 const OF_BATCH = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'NO_SUCH_LINK', 'BAD_CREDENTIALS', 'NO_KEY'];
-/** The plan is outdated, so a retry compares and asks again. */
+/** The errors that outdate the plan, so that a retry compares and prompts again. */
 const OF_PLAN = ['VERSION_CONFLICT', 'FILE_EXISTS', 'DESTINATION_EXISTS', 'PATH_NOT_FOUND'];
 
 export interface Item {
-  /** For its row. */
+  /** The path that its row shows. */
   readonly path: string;
   readonly size: number;
 }
 
 export interface Progress {
   readonly signal: AbortSignal;
-  /** @param step what is done to it now, if that is not sending. */
+  /** Updates the row's progress. @param step the current step, if that is not sending. */
   report(done: number, size: number, step?: string): void;
 }
 
@@ -42,15 +42,15 @@ export interface Skip {
 }
 
 export interface Task {
-  /** Is called again after an error, and then continues where it can. @throws AnswerError */
+  /** Sends the file. It is called again after an error, and then resumes where it can. @throws AnswerError */
   send(progress: Progress): Promise<Skip | undefined>;
   /** Frees what the server keeps for it. @returns a warning for its row. */
   discard?(): string | undefined;
 }
 
-/** Repeats a request until it is answered. */
+/** Retries a request for as long as it fails with a temporary error. */
 export type Persist = <T>(work: () => Promise<T>) => Promise<T>;
-/** @returns what becomes of each item. */
+/** Plans a batch: returns a task or a skip reason for each item. */
 export type Plan<I> = (items: readonly I[], persist: Persist, signal: AbortSignal) => Promise<readonly (Task | Skip)[]>;
 
 interface Batch {
@@ -67,17 +67,17 @@ export interface Row {
   note: string | null;
   doneShare: number;
   task: Task | null;
-  /** Of its present attempt. */
+  /** Aborts the current attempt. */
   stopper: AbortController;
 }
 
-/** A new array at most every DRAW_MS. The rows themselves change in place. */
+/** The rows for the view, republished at most every DRAW_MS. The rows themselves change in place. */
 export const shownRows = signal<readonly Row[]>([]);
 
 let rows: Row[] = [];
 let waiting: Row[] = [];
 const running = new Set<Row>();
-/** Those that have sent something since the last drawing. */
+/** The batches that have sent a file since their last `onSent`. */
 const fruitful = new Set<Batch>();
 let rowCount = 0;
 let isDrawDue = false;
@@ -90,7 +90,7 @@ export function canRetry({ state }: Row): boolean {
   return state === 'failed' || state === 'stopped';
 }
 
-/** @param onSent called now and then while files of the batch arrive. */
+/** Adds a batch to the queue. @param onSent called periodically while its files complete. */
 export function enqueue<I extends Item>(items: readonly I[], plan: Plan<I>, onSent = (): void => {}): void {
   if (items.length === 0) return;
   if (!rows.some((row) => isActive(row) || canRetry(row))) rows = [];
@@ -211,7 +211,10 @@ function fail(row: Row, error: unknown): void {
   row.task = null;
 }
 
-/** @param show is told when a pause begins, and with null when it has ended. */
+/**
+ * Runs `work`, retrying temporary errors with backoff.
+ * @param show is called when a pause begins, and with null when it has ended.
+ */
 async function persistently<T>(
   work: () => Promise<T>,
   signal: AbortSignal,

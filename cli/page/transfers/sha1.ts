@@ -1,9 +1,9 @@
 // SHA-1 (FIPS 180-4) of a file of any size, to compare it with a group's listing. Web Crypto hashes only what fits the memory.
 
-/** A multiple of the block size. The page is drawn between two slices. */
+/** A multiple of SHA-1's block size. The page can render between two slices. */
 const SLICE_BYTES = 2 ** 21;
 
-/** @returns hex. */
+/** Returns a blob's SHA-1 in hex. */
 export async function sha1Of(file: Blob, signal: AbortSignal): Promise<string> {
   const state = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
   const wholeBytes = file.size - (file.size % SLICE_BYTES);

@@ -87,7 +87,7 @@ function PickButton({ text, onPicked }: { text: string; onPicked: (files: readon
   );
 }
 
-/** What is dropped anywhere on a group is shared there. */
+/** Returns the drag listeners that upload whatever is dropped on a group. */
 export function useDrop(target: DropTarget) {
   const [isOver, setIsOver] = useState(false);
   const listeners = {
@@ -104,7 +104,7 @@ export function useDrop(target: DropTarget) {
   return { isOver, listeners };
 }
 
-/** Takes the files out of the input, so that the same ones can be picked again. */
+/** Uploads an input's files, and resets the input so that the same files can be picked again. */
 export function sendPicked(target: DropTarget, input: HTMLInputElement): void {
   sendAll(target, readPicked(input.files!));
   input.value = '';
