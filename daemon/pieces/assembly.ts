@@ -51,7 +51,7 @@ export class Assembly {
     this.contributors.add(from);
   }
 
-  /** The blocks still missing, ascending; empty means all of them, as in an accept message. */
+  /** Returns the blocks still missing, ascending; empty means all of them, as in an accept message. */
   missingRanges(): BlockRange[] {
     if (this.isEmpty) return [];
     const ranges: { first: number; count: number }[] = [];

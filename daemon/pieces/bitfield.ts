@@ -33,7 +33,7 @@ export class Bitfield {
     return field;
   }
 
-  /** The wire form, ceil(size / 8) bytes. */
+  /** Returns the wire form, ceil(size / 8) bytes. */
   toBytes(): Uint8Array {
     const bytes = new Uint8Array(Math.ceil(this.size / 8));
     for (const piece of this.pieces()) bytes[piece >> 3]! |= 0x80 >> (piece & 7);
@@ -68,12 +68,12 @@ export class Bitfield {
     return true;
   }
 
-  /** The set pieces, ascending. */
+  /** Yields the set pieces, ascending. */
   *pieces(): Generator<number> {
     for (let index = 0; index < this.words.length; index++) yield* bitsOf(this.words[index]!, index);
   }
 
-  /** The pieces in this set and not in `other`, ascending. */
+  /** Yields the pieces in this set and not in `other`, ascending. */
   *without(other: Bitfield): Generator<number> {
     for (let index = 0; index < this.words.length; index++)
       yield* bitsOf(this.words[index]! & ~other.words[index]!, index);
@@ -84,7 +84,7 @@ function* bitsOf(word: number, wordIndex: number): Generator<number> {
   for (let rest = word; rest !== 0; rest &= rest - 1) yield wordIndex * 32 + 31 - Math.clz32(rest & -rest);
 }
 
-/** The first value of a generator of pieces, or null. */
+/** Returns the first value of a generator of pieces, or null. */
 export function first(pieces: Generator<number>): number | null {
   const next = pieces.next();
   return next.done ? null : next.value;

@@ -60,7 +60,7 @@ export class Downloader {
     return this.assemblies.size > 0;
   }
 
-  /** The pieces to announce as `getting` to a new neighbour. */
+  /** Returns the pieces to announce as `getting` to a new neighbour. */
   gettingPieces(): number[] {
     const pieces = [...this.verifying.keys()];
     for (const assembly of this.assemblies.values()) if (assembly.sources.size > 0) pieces.push(assembly.piece);
@@ -257,13 +257,13 @@ export class Downloader {
     );
   }
 
-  /** A partly received piece that this source can complete: finishing it frees memory. */
+  /** Returns a partly received piece that this source can complete: finishing it frees memory. */
   private orphanFor(source: Source): number | null {
     for (const { piece } of this.orphans) if (source.neighbour.have.has(piece)) return piece;
     return null;
   }
 
-  /** The rarest needed piece that the neighbour has, or the first one if there is nobody to upload to. */
+  /** Returns the rarest needed piece that the neighbour has, or the first one if there is nobody to upload to. */
   private other(neighbour: Neighbour): number | null {
     const { table, random } = this.core;
     const isGood = (piece: number) => neighbour.have.has(piece);

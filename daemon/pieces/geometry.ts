@@ -33,8 +33,8 @@ export interface Geometry {
 }
 
 /**
- * The piece size of a new file: file ÷ 256 rounded (in the logarithm) to a power of two, from 64 KiB to 1 MiB; larger only
- * to keep the number of pieces ≤ PIECE_COUNT_WANTED_MAX.
+ * Returns the piece size of a new file: file ÷ 256 rounded (in the logarithm) to a power of two, from 64 KiB to 1 MiB;
+ * larger only to keep the number of pieces ≤ PIECE_COUNT_WANTED_MAX.
  */
 export function pieceSizeFor(sizeBytes: number): number {
   checkFileSize(sizeBytes);
@@ -82,18 +82,18 @@ export function blockLength(geometry: Geometry, piece: PieceIndex, block: number
   return Math.min(BLOCK_SIZE, pieceLength(geometry, piece) - block * BLOCK_SIZE);
 }
 
-/** The block that covers exactly `size` bytes at `offset` of the piece; null if that is not one whole block. */
+/** Returns the block that covers exactly `size` bytes at `offset` of the piece; null if that is not one whole block. */
 export function blockAt(geometry: Geometry, piece: PieceIndex, offset: number, size: number): number | null {
   const block = blockAround(geometry, piece, offset, size);
   return block !== null && offset % BLOCK_SIZE === 0 && blockLength(geometry, piece, block) === size ? block : null;
 }
 
-/** Whether the bytes are all of a piece of several blocks. */
+/** Reports whether the bytes are all of a piece of several blocks. */
 export function isWholePiece(geometry: Geometry, piece: PieceIndex, offset: number, size: number): boolean {
   return size > BLOCK_SIZE && offset === 0 && size === pieceLength(geometry, piece);
 }
 
-/** The block in which `size` bytes at `offset` of the piece are; null if they span several. */
+/** Returns the block in which `size` bytes at `offset` of the piece are; null if they span several. */
 export function blockAround(geometry: Geometry, piece: PieceIndex, offset: number, size: number): number | null {
   const block = Math.floor(offset / BLOCK_SIZE);
   if (!(offset >= 0 && size > 0 && block < blockCount(geometry, piece))) return null;

@@ -98,7 +98,7 @@ export function guessByList(next: readonly ListedFile[], old: readonly ListedFil
   return runs;
 }
 
-/** The parts of these runs that cover `size` bytes at `position`, in order; null if there is a gap. */
+/** Returns the parts of these runs that cover `size` bytes at `position`, in order; null if there is a gap. */
 export function cutRuns(runs: readonly Run[], position: number, size: number): Run[] | null {
   let low = 0;
   let high = runs.length;

@@ -1,10 +1,10 @@
 /**
  * Estimates this node's uplink speed from acknowledged pieces. Socket writes do not measure it, since TCP buffers hold
- * many seconds of a slow link.
+ * many seconds of a slow uplink.
  */
 import type { Core } from './core.ts';
 
-/** A link on which a piece takes this long counts as slow. Choices are then made as late as possible. */
+/** An uplink on which a piece takes this long counts as slow. Choices are then made as late as possible. */
 const SLOW_PIECE_MS = 250;
 /** The averaging window. */
 const SPAN_MS = 2_000;

@@ -2,7 +2,8 @@
  * The messages that two nodes exchange about one file, as plain values. codec/ owns their wire format. Block payloads
  * never pass through the policy, only their headers.
  *
- * Data flows one way on a link: from the node that was dialled (the uploader) to the one that dialled (the receiver).
+ * Data flows one way on a connection: from the node that was dialled (the uploader) to the one that dialled (the
+ * receiver).
  *
  *     uploader                                  receiver
  *        ── offer 7 ────────────────────────────▶        I could send you piece 7
@@ -11,11 +12,12 @@
  *        ◀──────────────────────────────── got 7 ──      last block is here: frees the uploader's window slot
  *                                                        hash good: `have 7` to all its neighbours
  *
- * On a fast link, an offer, accept or got may have a `count`. It then stands for that many messages about consecutive pieces: a run.
+ * On a fast path, an offer, accept or got may have a `count`. It then stands for that many messages about consecutive
+ * pieces: a run.
  *
- * A receiver whose CPU is the limit says so with `load`, and gets longer runs.
+ * A receiver whose CPU is the limit reports that with `load`, and gets longer runs.
  *
- * bitfield, have, getting and want are notifications; they travel in both directions on any link.
+ * bitfield, have, getting and want are notifications; they travel in both directions on any connection.
  */
 
 /** `count` blocks, from block `first` on. Block b of a piece covers the bytes from b · BLOCK_SIZE. */
@@ -25,8 +27,8 @@ export interface BlockRange {
 }
 
 /**
- * Which pieces the sender has, as in BEP 3: the highest bit of byte 0 is piece 0, spare bits at the end are zero. The first
- * message on every link, both ways.
+ * Which pieces the sender has, as in BEP 3: the highest bit of byte 0 is piece 0, spare bits at the end are zero. The
+ * first message on every connection, both ways.
  */
 export interface BitfieldMessage {
   readonly type: 'bitfield';

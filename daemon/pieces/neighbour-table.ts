@@ -1,5 +1,5 @@
 /**
- * What this node knows about its neighbours: their pieces, the pieces that they are getting, and their links. The
+ * What this node knows about its neighbours: their pieces, the pieces that they are getting, and their connections. The
  * per-piece counts are updated incrementally with each notification.
  *
  * It makes no decisions: uploader.ts and downloader.ts choose what to offer and accept.
@@ -25,7 +25,7 @@ const RTT_MS_MAX = 500;
 export interface Neighbour {
   readonly id: NeighbourId;
   readonly userId: string;
-  /** The shortest round trip of its links; 0 if unknown or negligible. */
+  /** The shortest round trip of its connections; 0 if unknown or negligible. */
   rttMs: number;
   isRttKnown: boolean;
   /** This node dialled it, and may receive from it. */
@@ -55,13 +55,13 @@ export class NeighbourTable {
   readonly offerable: RarityIndex;
   /** Missing pieces that no source is sending. */
   readonly needed: RarityIndex;
-  /** Neighbours with an upload link. */
+  /** Neighbours with an upload connection. */
   receiverCount = 0;
-  /** Neighbours with a download link and at least one piece that this node lacks. */
+  /** Neighbours with a download connection and at least one piece that this node lacks. */
   sourceCount = 0;
   /** By piece: the neighbours that have it or are getting it, except those that joined as seeders. */
   private readonly rarity: Uint16Array;
-  /** By piece: the neighbours with an upload link that have it or are getting it. */
+  /** By piece: the neighbours with an upload connection that have it or are getting it. */
   private readonly covered: Uint16Array;
 
   constructor(mine: Bitfield) {

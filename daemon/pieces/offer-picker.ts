@@ -29,7 +29,7 @@ export interface Offer<C extends Candidate> {
 }
 
 /**
- * The next offer to one of the `eligible`, or null if they lack nothing that this node has.
+ * Returns the next offer to one of the `eligible`, or null if they lack nothing that this node has.
  * @param freshFrom fresh pieces are offered in order from this one on, or at random if null.
  */
 export function pickOffer<C extends Candidate>(
@@ -79,7 +79,7 @@ export function runAround(
   return { piece, count };
 }
 
-/** A piece that somebody is getting elsewhere, for a node that has nothing else to give. */
+/** Returns a piece that somebody is getting elsewhere, for a node that has nothing else to give. */
 export function pickEndgameOffer<C extends Candidate>(
   core: Core,
   eligible: readonly C[],
@@ -115,7 +115,7 @@ function* offerableTo({ table }: Core, { known }: Neighbour): Generator<number> 
   for (const piece of table.servable.without(known)) if (table.offerable.has(piece)) yield piece;
 }
 
-/** The rarest of the pieces, ties at random; null if there are none. */
+/** Returns the rarest of the pieces, ties at random; null if there are none. */
 export function rarest(core: Core, pieces: Iterable<number>): number | null {
   let best: number | null = null;
   let ties = 0;

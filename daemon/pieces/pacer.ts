@@ -1,10 +1,10 @@
 /**
- * Delay-based pacing of pieces over high-latency links. Several TCP connections probing independently overfill the
+ * Delay-based pacing of pieces over high-latency paths. Several TCP connections probing independently overfill the
  * router's queue: at 200 ms, a quarter of all packets were lost. So pieces are sent at their arrival rate, slightly
  * faster while the queue is short and slower while it is long (as in LEDBAT, RFC 6817 §2.4).
  *
- * Pacing starts only once a queue is seen, and relaxes while the link stays empty. If losses continue at any rate it is
- * suspended, since a full socket then uses the link best.
+ * Pacing starts only once a queue is seen, and relaxes while the uplink stays empty. If losses continue at any rate it
+ * is suspended, since a full socket then uses the uplink best.
  */
 import type { Neighbour } from './neighbour-table.ts';
 import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
@@ -25,7 +25,7 @@ const ARRIVALS_MIN = 8;
 const SPEEDING_UP = 1.25;
 /** In each round, the pacing rate moves this fraction of the way towards the arrival rate. */
 const FOLLOWING = 0.3;
-/** In the nth round with an idle link, the pacing rate grows by n times this. */
+/** In the nth round with an idle uplink, the pacing rate grows by n times this. */
 const GROWTH = 0.025;
 /**
  * After more rounds of growth than this, the pace is far above the capacity when the queue shows. It then falls back to
@@ -44,7 +44,7 @@ export class Pacer {
   private readonly queue = new QueueDelay();
   /** The recent arrival times, oldest first. */
   private readonly arrivalsMs: number[] = [];
-  /** The estimated link capacity; 0 until a queue is seen. */
+  /** The estimated uplink capacity; 0 until a queue is seen. */
   private piecesPerMs = 0;
   private rttMs = 0;
   private emptyRounds = 0;
@@ -107,7 +107,7 @@ export class Pacer {
 
   private beginIfQueued(arriving: number, nowMs: number): void {
     if (this.queue.ms <= QUEUE_MS_WANTED || nowMs < this.restsUntilMs) return;
-    // While TCP still speeds up, pieces wait in the sockets, and the link may be empty.
+    // While TCP still speeds up, pieces wait in the sockets, and the uplink may be empty.
     const lastRound = this.arrivalsMs.filter((atMs) => atMs > nowMs - this.rttMs).length;
     if (lastRound > SPEEDING_UP * arriving * this.rttMs + ARRIVALS_MIN) return;
     this.piecesPerMs = arriving;

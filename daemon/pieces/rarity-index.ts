@@ -52,7 +52,10 @@ export class RarityIndex {
     this.pieceCount--;
   }
 
-  /** The first piece of exactly that rarity from `from` on, then from 0 on, that `accept` takes; null if there is none. */
+  /**
+   * Returns the first piece of exactly that rarity from `from` on, then from 0 on, that `accept` takes; null if there
+   * is none.
+   */
   findInOrder(rarity: number, from: number, accept: (piece: number) => boolean): number | null {
     const size = this.position.length;
     if (!this.buckets[rarity]?.length) return null;
@@ -64,8 +67,8 @@ export class RarityIndex {
   }
 
   /**
-   * The rarest piece that `accept` takes, ties at random; null if none of the first `probesMax` candidates is taken. Within
-   * a bucket it scans from a random start, which is random enough and needs no shuffle.
+   * Returns the rarest piece that `accept` takes, ties at random; null if none of the first `probesMax` candidates is
+   * taken. Within a bucket it scans from a random start, which is random enough and needs no shuffle.
    */
   findRarest(accept: (piece: number) => boolean, random: () => number, probesMax: number): number | null {
     let probes = 0;

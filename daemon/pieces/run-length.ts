@@ -1,16 +1,16 @@
 /**
- * Sizes the runs for one receiver. A run is a series of consecutive pieces that share one offer, accept, `got` and disk job. On a fast
- * link those events, not the bytes, are most of the CPU time.
+ * Sizes the runs for one receiver. A run is a series of consecutive pieces that share one offer, accept, `got` and disk
+ * job. On a fast path those events, not the bytes, are most of the CPU time.
  *
- * Each event runs JavaScript with cold caches. The policy still keeps each piece's state, so a run only stands for a series of single
- * messages.
+ * Each event runs JavaScript with cold caches. The policy still keeps each piece's state, so a run only stands for a
+ * series of single messages.
  */
 import { RUN_PIECES_MAX } from '../../codec/limits.ts';
 import type { Geometry } from './geometry.ts';
 
 /**
- * `runMs` is the time that one run should take. A link below `bytesPerMsMin` gets single pieces: its CPU cost is small, and choices
- * that are made late spread pieces better.
+ * `runMs` is the time that one run should take. A path below `bytesPerMsMin` gets single pieces: its CPU cost is small,
+ * and choices that are made late spread pieces better.
  */
 const LINK_BOUND = { runMs: 20, bytesPerMsMin: 25_000 };
 /** When either end is CPU-bound, the measured rate is a share of that CPU, and fewer events raise it. */

@@ -1,4 +1,4 @@
-/** Estimates how long each source takes for a piece, so that timeouts scale with the link's speed. */
+/** Estimates how long each source takes for a piece, so that timeouts scale with the path's speed. */
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import type { Assembly } from './assembly.ts';
 import type { Geometry } from './geometry.ts';
@@ -7,9 +7,9 @@ import type { NeighbourId } from './types.ts';
 
 /** After this long without a block of a piece, a second source may join. */
 const ENDGAME_PATIENCE_MS = 250;
-/** A link on which a piece takes this long counts as slow. */
+/** A path on which a piece takes this long counts as slow. */
 const SLOW_PIECE_MS = 1000;
-/** The estimate before any content has arrived, since the link may be slow. */
+/** The estimate before any content has arrived, since the path may be slow. */
 const FIRST_PIECE_MS = 5000;
 
 export class SourceTimings {

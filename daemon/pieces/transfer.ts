@@ -73,7 +73,7 @@ export class Transfer implements TransferPolicy {
     return this.downloader.wantsBlock(neighbour, claim, mayBeAhead);
   }
 
-  /** The actions that `wantsBlock` caused. Unless they are taken here, the next step returns them. */
+  /** Returns the actions that `wantsBlock` caused. Unless they are taken here, the next step returns them. */
   takeActions(): TransferAction[] {
     return this.core.takeActions();
   }
@@ -93,7 +93,7 @@ export class Transfer implements TransferPolicy {
     return this.table.mine.toBytes();
   }
 
-  /** Whether there is such a piece, and it is verified. */
+  /** Reports whether there is such a piece, and it is verified. */
   has(piece: number): boolean {
     return pieceIndex(this.core.geometry, piece) !== null && this.table.mine.has(piece);
   }
@@ -215,7 +215,7 @@ export class Transfer implements TransferPolicy {
 
   private onMessage({ neighbour: id, role, message }: EventOf<'message'>): void {
     const neighbour = this.table.neighbours.get(id);
-    // The message was in flight when the link went down or the neighbour was banned.
+    // The message was in flight when the connection went down or the neighbour was banned.
     if (!neighbour?.[role]) return;
     this.downloader.onAlive(id);
     const isFine = message.type === 'bitfield' || neighbour.cameComplete !== null;

@@ -14,8 +14,8 @@ import type { UserFiles } from './user-shares.ts';
 export type NeighbourId = number;
 
 /**
- * The direction of data on a link: `download` if this node dialled and receives, `upload` if it was dialled and sends.
- * There is at most one link per neighbour and role; the old one goes down before its replacement comes up.
+ * The direction of data on a connection: `download` if this node dialled and receives, `upload` if it was dialled and
+ * sends. There is at most one connection per neighbour and role; the old one goes down before its replacement comes up.
  */
 export type LinkRole = 'download' | 'upload';
 
@@ -41,7 +41,7 @@ export interface UploadJob {
   readonly piece: number;
   readonly ranges: readonly BlockRange[];
   readonly reverse: boolean;
-  /** Set on a fast link: the job is this many consecutive whole pieces, and each may travel in one frame. */
+  /** Set on a fast path: the job is this many consecutive whole pieces, and each may travel in one frame. */
   readonly count?: number;
 }
 
@@ -54,7 +54,7 @@ export type TransferEvent =
       readonly userId: string;
       /** null: not measured yet. */
       readonly rttMs: number | null;
-      /** On an upload link: the receiver understands runs. Default: false. */
+      /** On an upload connection: the receiver understands runs. Default: false. */
       readonly takesRuns?: boolean;
     }
   | { readonly type: 'link-down'; readonly neighbour: NeighbourId; readonly role: LinkRole }
@@ -77,11 +77,14 @@ export type TransferEvent =
       readonly size: number;
       readonly kept: boolean;
     }
-  /** Any byte came on the download link since the last report: part of a block, a keepalive. Once in 100 ms is enough. */
+  /**
+   * Any byte came on the download connection since the last report: part of a block, a keepalive. Once in 100 ms is
+   * enough.
+   */
   | { readonly type: 'alive'; readonly neighbour: NeighbourId }
   /**
-   * The shell itself does not read from the download link (download limit, no memory): neither silence nor slowness is the
-   * neighbour's fault. Needed once a second while that lasts.
+   * The shell itself does not read from the download connection (download limit, no memory): neither silence nor
+   * slowness is the neighbour's fault. Needed once a second while that lasts.
    */
   | { readonly type: 'held'; readonly neighbour: NeighbourId }
   /** The result of `verify`: the hash matched, and the piece (or each of `count` pieces) is written. */
@@ -129,7 +132,9 @@ export type TransferAction =
   | { readonly type: 'verify'; readonly piece: number; readonly count?: number }
   /** Throw the received blocks of this piece away and free its slot. */
   | { readonly type: 'discard'; readonly piece: number }
-  /** This neighbour lied or broke the protocol for this file: close both links and do not dial it again for it. */
+  /**
+   * This neighbour lied or broke the protocol for this file: close both connections and do not dial it again for it.
+   */
   | { readonly type: 'ban'; readonly neighbour: NeighbourId; readonly reason: BanReason }
   /** Every piece is verified. Emitted once. */
   | { readonly type: 'complete' };
@@ -162,15 +167,15 @@ export interface TransferPolicy {
   /** Processes one event and returns the actions, in order. Never throws on a neighbour's input. */
   step(event: TransferEvent, nowMs: number): TransferAction[];
   /**
-   * Whether a block, or part of one, whose header just arrived is wanted. If not, discard its payload but still report
-   * a `block` event. A `verify` or `discard` of the piece may come while the payload is arriving (in the endgame,
-   * another source was faster); the rest must then be discarded, since the slot may be reused.
+   * Reports whether a block, or part of one, whose header just arrived is wanted. If not, discard its payload but still
+   * report a `block` event. A `verify` or `discard` of the piece may come while the payload is arriving (in the
+   * endgame, another source was faster); the rest must then be discarded, since the slot may be reused.
    * @param mayBeAhead it came over a parallel stream, and may have overtaken its offer.
    */
   wantsBlock(neighbour: NeighbourId, claim: BlockClaim, mayBeAhead?: boolean): boolean;
   /** Returns when the next `tick` is due at the latest, on the clock of `step`. */
   wakeAtMs(): number;
-  /** The verified pieces, as a `bitfield` message carries them. */
+  /** Returns the verified pieces, as a `bitfield` message carries them. */
   bitfieldBytes(): Uint8Array;
   stats(): TransferStats;
   readonly complete: boolean;

@@ -76,7 +76,7 @@ export class UploadQueue {
     this.core.act({ type: 'upload', ...job, ...(isRun && { count: slots.length }) });
   }
 
-  /** The slot, and those of the following pieces that are as ready to be sent. */
+  /** Returns the slot, and those of the following pieces that are as ready to be sent. */
   private runFrom(first: Slot): Slot[] {
     const { slots, runPieces } = first.receiver;
     const run = [first];

@@ -3,8 +3,8 @@
  * uploader.ts moves the slots through their states.
  *
  * A slot is held from the offer until the receiver's `got`, not until the last written byte. A socket buffers
- * megabytes, and the window must measure what reached the receiver: a transfer then takes 1.02 times the ideal
- * time instead of 1.24 to 1.89 times. On a fast link, the window counts runs instead of pieces.
+ * megabytes, and the window must measure what reached the receiver: a transfer then takes 1.02 times the ideal time
+ * instead of 1.24 to 1.89 times. On a fast path, the window counts runs instead of pieces.
  */
 import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 import type { Core } from './core.ts';
@@ -35,7 +35,7 @@ const ROUNDS = 4;
 const ROUNDS_SEEDER = 2.5;
 const WINDOW_MAX = 512;
 /**
- * A high-latency link is assumed to be at least this fast until pieces show otherwise, since a window that followed
+ * A high-latency path is assumed to be at least this fast until pieces show otherwise, since a window that followed
  * TCP's slow start would stay small. Only a small part of the file is sent on this assumption.
  */
 const BYTES_PER_S_EXPECTED = 10_000_000;
@@ -45,8 +45,8 @@ const FAR_RTT_MS = 80;
 /** The window on a slow uplink, where each choice is made as late as possible. */
 const WINDOW_SLOW = 2;
 /**
- * Of a file this small, little is sent before the first piece has arrived. On a slow link, early choices would take up
- * much of the transfer.
+ * Of a file this small, little is sent before the first piece has arrived. On a slow uplink, early choices would take
+ * up much of the transfer.
  */
 const SMALL_BYTES = 2 * 1024 * 1024;
 /** The extra time that a small file's first receiver gets before others are served too. */
@@ -59,7 +59,7 @@ const DEAF_MS = 10_000;
 const CLOGGED_MS = 500;
 /** Pacing is suspended for this long after a receiver joins late, so that its capacity can show. */
 const NEWCOMER_MS = 6_000;
-/** The wait for the first arrival over a high-latency link, whose speed is unknown until then. */
+/** The wait for the first arrival over a high-latency path, whose speed is unknown until then. */
 const FIRST_ARRIVAL_MS = 3_000;
 
 export type SlotState = 'offered' | 'queued' | 'running' | 'sent';
@@ -86,7 +86,7 @@ export interface Receiver extends Candidate {
   readonly slots: Map<number, Slot>;
   /** Sizes this receiver's runs; null if it does not support them. */
   readonly runLength: RunLength | null;
-  /** The pieces in its next run; null while its link is not known to be fast. */
+  /** The pieces in its next run; null while its path is not known to be fast. */
   runPieces: number | null;
   /** Whether the receiver last reported that it is CPU-bound. */
   isCpuBound: boolean;
@@ -148,7 +148,7 @@ export class UploadWindow {
 
   join(neighbour: Neighbour, takesRuns: boolean): void {
     const { geometry } = this.core;
-    // The pace may be that of slow receivers, and not of the link.
+    // The pace may be that of slow receivers, and not of the uplink.
     this.pacer = null;
     if (this.line.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
     this.shares.join(neighbour.userId);
@@ -241,7 +241,7 @@ export class UploadWindow {
     return room > 0 ? room : this.isSomebodyLeftOut ? 1 : 0;
   }
 
-  /** Whether a current or recently departed neighbour has the piece or is getting it. */
+  /** Reports whether a current or recently departed neighbour has the piece or is getting it. */
   isElsewhere(piece: number): boolean {
     return this.core.table.rarityOf(piece) > 0 || this.core.nowMs - this.leftWholeAtMs < this.patienceMs;
   }
@@ -363,7 +363,7 @@ export class UploadWindow {
     return false;
   }
 
-  /** Whether the receiver is slow to read what it was sent. */
+  /** Reports whether the receiver is slow to read what it was sent. */
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
     if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
     const mayBeSlow = this.line.isSlow || this.isCautious;

@@ -3,7 +3,8 @@
  * whom, upload-window.ts how many at once, and upload-queue.ts what is sent next.
  *
  *     offered ──accept──▶ queued ──▶ running ──sent──▶ sent ──got──▶ (free)
- *        └───────────────blind──────────▲                              any state: decline, cancel, link down ──▶ (free)
+ *        └───────────────blind──────────▲                              any state: decline, cancel, disconnect ──▶
+ *        (free)
  */
 import type { Core } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
@@ -72,7 +73,7 @@ export class Uploader {
     this.givenFresh.leave(receiver);
   }
 
-  /** Called for a `have` that was not known yet. @param isNew the neighbour has just completed the piece. */
+  /** Records a `have` that was not known yet. @param isNew the neighbour has just completed the piece. */
   onHave(id: NeighbourId, piece: number, isNew: boolean): void {
     const receiver = this.window.receivers.get(id);
     if (!receiver) return;

@@ -4,7 +4,7 @@
  * connection and one file per user, the policy's order is unchanged.
  */
 
-/** Pieces that one user may be served ahead of another; some slack keeps the link full. */
+/** Pieces that one user may be served ahead of another; some slack keeps the uplink full. */
 const LEAD_MAX = 4;
 /** The most credit, in pieces, that an idle user can accumulate. */
 const DEBT_MAX = 16;
@@ -63,7 +63,7 @@ export class UserShares {
     this.files.add(userId, -1);
   }
 
-  /** Whether the user takes other files from this node now. */
+  /** Reports whether the user takes other files from this node now. */
   takesOthers(userId: string): boolean {
     return this.files.of(userId) > 1;
   }

@@ -54,7 +54,7 @@ export interface SessionParts extends HeartbeatParts {
   readonly dataPlane: DataPlaneEvents & Pick<Downloads, 'partials'>;
   readonly folders: {
     setUser(userId: string | null): void;
-    /** Whether another daemon with this identity is online in this one's place. */
+    /** Reports whether another daemon with this identity is online in this one's place. */
     setSuperseded(isSuperseded: boolean): void;
     /** Called when notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
@@ -102,7 +102,7 @@ export class Session {
     return this.#current?.token ?? null;
   }
 
-  /** A group's latest known epoch, or null if no tracker has reported one. */
+  /** Returns a group's latest known epoch, or null if no tracker has reported one. */
   groupEpoch(groupId: string): number | null {
     return this.#groupEpochs.get(groupId) ?? null;
   }

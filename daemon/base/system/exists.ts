@@ -1,4 +1,4 @@
-// Tests whether a path is taken, without following a symbolic link.
+// Tests whether a path is taken, without following a symlink.
 import { lstat } from 'node:fs/promises';
 
 /** Reports whether anything exists at `path`. Also returns false if the path cannot be examined. */

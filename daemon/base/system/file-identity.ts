@@ -1,5 +1,5 @@
 // A file's identity: its inode, size and mtime at hashing time. Comparing it detects a replaced, truncated or edited
-// file, or a symbolic link in its place, without reading the content.
+// file, or a symlink in its place, without reading the content.
 import type { BigIntStats } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 

@@ -1,9 +1,9 @@
-// Every route of the gateway. It is an allow-list of its own: nothing of the local page's server is reachable, and no route takes a path
-// on this computer.
+// Every route of the gateway. It is an allow-list of its own: nothing of the local page's server is reachable, and no
+// route takes a path on this computer.
 //
 //   /, /page.js …    the page's files               /s/<secret>/…    a link's page       link-routes.ts
-//   /healthz         the process lives              /d/<secret>/…    its bytes, uploads
-//   /api/…           the page's questions and       /f/<secret>/…    one version's bytes
+//   /healthz         liveness                       /d/<secret>/…    its bytes, uploads
+//   /api/…           the page's API calls and       /f/<secret>/…    one version's bytes
 //                    transfers   member-routes.ts   /dav/…           WebDAV              ../dav/routes.ts
 //   /get/…           installers  package-routes.ts
 

@@ -11,7 +11,7 @@ export class SyncedGroups {
   #ids: ReadonlySet<string> | null = null;
   #next: Promise<unknown> = Promise.resolve();
 
-  /** Whether the group's uploads are limited to UNSYNCED_SHARE. */
+  /** Reports whether the group's uploads are limited to UNSYNCED_SHARE. */
   isUnsynced(groupId: string): boolean {
     return this.#ids?.has(groupId) === false;
   }

@@ -96,6 +96,6 @@ export interface NamedFolderFiles {
    * since.
    */
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
-  /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
+  /** Reports whether a folder that receives files has bytes at this absolute path that its group does not have. */
   isUnpublished(path: string): boolean;
 }

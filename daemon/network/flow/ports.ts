@@ -143,7 +143,7 @@ export interface TrackerPort {
   ): Promise<LocatedBatch>;
   /** Returns the encoded manifest, not yet checked against its hash. Selects the version as `locateFile` does. */
   getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
-  /** Whether this content is the listed file's, or was one of its earlier versions. */
+  /** Reports whether this content is the listed file's, or was one of its earlier versions. */
   hasVersion(
     file: FileRef,
     content: Pick<Manifest, 'size' | 'sha1'>,

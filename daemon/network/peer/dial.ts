@@ -53,11 +53,11 @@ export interface DialOptions {
   readonly ticket: Uint8Array;
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
-  /** The link's owner takes runs of pieces. */
+  /** The connection's owner takes runs of pieces. */
   readonly takesRuns?: boolean;
   /** The connection is for batches of the group's small files, not for this file. */
   readonly isForGroup?: boolean;
-  /** The link only requests byte ranges (daemon/transfers/reader/). */
+  /** The connection only requests byte ranges (daemon/transfers/reader/). */
   readonly isForRanges?: boolean;
 }
 

@@ -46,11 +46,11 @@ export interface Admitted {
   readonly enter: (link: PeerLink) => void;
 }
 
-/** Admission control for incoming links. */
+/** Admission control for incoming connections. */
 export interface Gate {
   /**
    * Checks the hello of the peer with this fingerprint.
-   * @returns the ticket, whether this is the file's only receiver, and a handler for the open link.
+   * @returns the ticket, whether this is the file's only receiver, and a handler for the open connection.
    * @throws MtError FORBIDDEN or NO_SUCH_SHARE, which is sent to the peer.
    */
   admit(hello: WantHello, fingerprint: string): Promise<Admitted>;
@@ -64,8 +64,8 @@ export class PeerListener {
   readonly #sockets = new Set<Socket>();
   readonly #admission: Admission;
   /**
-   * The links that parallel streams may join, by the dialler's key and link number. Each promise resolves once its link
-   * is open, or to null if it accepts no streams.
+   * The connections that parallel streams may join, by the dialler's key and connection number. Each promise resolves
+   * once its connection is open, or to null if it accepts no streams.
    */
   readonly #links = new Map<string, Promise<PeerLink | null>>();
 
@@ -146,7 +146,7 @@ export class PeerListener {
     });
   }
 
-  /** Lets parallel streams arrive before the link is open. @returns a function that gives them the result. */
+  /** Lets parallel streams arrive before the connection is open. @returns a function that gives them the result. */
   #expect(name: string, socket: TLSSocket): (link: PeerLink | null) => void {
     const { promise, resolve } = Promise.withResolvers<PeerLink | null>();
     this.#links.set(name, promise);

@@ -23,7 +23,7 @@ interface Stream {
  * content arrives.
  */
 export class ParallelStreams {
-  /** Identifies the link to the peer. */
+  /** Identifies the connection to the peer. */
   readonly number = randomInt(2 ** 48 - 1);
   readonly #fingerprint: string;
   readonly #sockets: TLSSocket[] = [];
@@ -38,13 +38,13 @@ export class ParallelStreams {
     for (let i = 0; i < EXTRA_STREAMS; i++) this.#open(address, context);
   }
 
-  /** Joins the streams as soon as the link's number was sent, without waiting for the welcome. */
+  /** Joins the streams as soon as the connection's number was sent, without waiting for the welcome. */
   announce(): void {
     this.#isAnnounced = true;
     for (const stream of this.#ready) this.#join(stream);
   }
 
-  /** Starts reading, once the peer has accepted the link. */
+  /** Starts reading, once the peer has accepted the connection. */
   open(link: PeerLink): void {
     this.#link = link;
     for (const stream of this.#ready) this.#read(stream, link);
@@ -62,7 +62,7 @@ export class ParallelStreams {
     });
     const socket = linkReader.connect(address, context);
     this.#sockets.push(socket);
-    // The peer knows what this stream was carrying, and closes the link if needed.
+    // The peer knows what this stream was carrying, and closes the connection if needed.
     socket.on('error', () => {});
     socket.on('secureConnect', () => {
       if (fingerprintOfPeer(socket) !== this.#fingerprint) return void socket.destroy();

@@ -319,7 +319,7 @@ export class TrackerClient {
     if (members.length > 0 && hasChanged) this.#options.settings.set('members', [...members]);
   }
 
-  /** The membership as last reported by a tracker, or else as in the tracker info file. */
+  /** Returns the membership as last reported by a tracker, or else as in the tracker info file. */
   members(): readonly { number: number; address: Address }[] {
     const { settings, addresses } = this.#options;
     return settings.get('members') ?? addresses.map((address, index) => ({ number: index + 1, address }));

@@ -51,7 +51,7 @@ export async function dialFirst({
   return Promise.race([won.promise, Promise.all(attempts).then((errors) => errors.flat())]);
 }
 
-/** Whether dialling again cannot help. */
+/** Reports whether dialling again cannot help. */
 export function isFinal(error: MtError): boolean {
   return isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION');
 }

@@ -40,14 +40,14 @@ export interface OutboxPayload {
 
 /** The outbox's callbacks, implemented by the share registry. */
 export interface OutboxOwner {
-  /** The manifest or hash that this command carries; null if the share is gone and the command is obsolete. */
+  /** Returns the manifest or hash that this command carries; null if the share is gone and the command is obsolete. */
   payload(row: OutboxRow): OutboxPayload | null;
   /**
    * Receives a command's outcome, inside the transaction that deletes its row.
    * @param isAwaited the command's caller is still waiting.
    */
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void;
-  /** Whether the share that this command ended exists again, so that the command is obsolete. */
+  /** Reports whether the share that this command ended exists again, so that the command is obsolete. */
   isBack(row: OutboxRow): boolean;
 }
 
@@ -212,7 +212,7 @@ export class Outbox {
     }
   }
 
-  /** The oldest row and, if it is a share, the following shares of other files. */
+  /** Returns the oldest row and, if it is a share, the following shares of other files. */
   #next(): OutboxRow[] {
     const rows = this.#parts.store.oldest(TOGETHER_MAX);
     const files = new Set<string>();
@@ -372,7 +372,7 @@ export class Outbox {
   }
 }
 
-/** Whether the row stays for a retry: the trackers are unreachable, lack a quorum, or are not trusted yet. */
+/** Reports whether the row stays for a retry: the trackers are unreachable, lack a quorum, or are not trusted yet. */
 function isUndelivered(error: MtError): boolean {
   return isMtError(
     error,

@@ -19,7 +19,7 @@ export class RequestIds {
     return seq;
   }
 
-  /** The id to send for `seq` now: `acked` grows between attempts. */
+  /** Returns the id to send for `seq` now: `acked` grows between attempts. */
   requestId(seq: number): RequestId {
     assert(this.#open.has(seq));
     let acked = seq;

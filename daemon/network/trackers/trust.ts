@@ -31,7 +31,7 @@ export class ClusterTrust {
     return this.#keys;
   }
 
-  /** Whether trackers with this key would be refused for sure. */
+  /** Reports whether trackers with this key would be refused for sure. */
   isOther(fingerprint: string): boolean {
     const pins = this.pins;
     return pins.length > 0 && !pins.includes(fingerprint);

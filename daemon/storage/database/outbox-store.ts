@@ -62,7 +62,7 @@ export class OutboxStore {
     return { ...row, seq: Number(lastInsertRowid) };
   }
 
-  /** The oldest rows, at most `count`. */
+  /** Returns the oldest rows, at most `count`. */
   oldest(count: number): OutboxRow[] {
     return this.#oldest.all(count).map(toRow);
   }
@@ -72,7 +72,7 @@ export class OutboxStore {
     return row ? toRow(row) : null;
   }
 
-  /** The commands that wait for this user to log in. */
+  /** Returns the commands that wait for this user to log in. */
   parked(userId: string): OutboxRow[] {
     return this.#parked.all(userId).map(toRow);
   }

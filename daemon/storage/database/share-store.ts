@@ -175,7 +175,7 @@ export class ShareStore {
     return this.#manifest.get(userId, file.groupId, file.fileName)?.manifest ?? null;
   }
 
-  /** The names under which this daemon has a content, as a share or as an earlier copy. */
+  /** Returns the names under which this daemon has a content, as a share or as an earlier copy. */
   namesOf(userId: string, groupId: string, manifestHash: Uint8Array): string[] {
     const content = [userId, groupId, manifestHash];
     return this.#namesOf.all(...content, ...content).map(({ file_name }) => file_name);

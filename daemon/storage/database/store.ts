@@ -237,7 +237,7 @@ function migrate(db: Sqlite): void {
   }).immediate();
 }
 
-/** Whether this database has no shares, downloads or folders. */
+/** Reports whether this database has no shares, downloads or folders. */
 export function isUnused(db: Sqlite): boolean {
   return USERS_TABLES.every((table) => db.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get() === undefined);
 }

@@ -35,7 +35,7 @@ export class HashPool {
     this.#size = size;
   }
 
-  /** A unique id for one file, under which the threads keep its running hashes. */
+  /** Returns a unique id for one file, under which the threads keep its running hashes. */
   nextTask(): number {
     return ++this.#taskCount;
   }

@@ -45,9 +45,9 @@ export interface BasisFiles {
   readonly root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. Only then may they share inodes. */
   readonly willBeRemoved: boolean;
-  /** The basis file with the same bytes, or null. */
+  /** Returns the basis file with the same bytes, or null. */
   matchOf(file: Placed): Promise<BasisFile | null>;
-  /** Whether this range is stored entirely in the part file, not by reference. */
+  /** Reports whether this range is stored entirely in the part file, not by reference. */
   isAllInFile(position: number, size: number): boolean;
   /** Reads the content from the part file or the basis. */
   readAny(into: Uint8Array, position: number): Promise<void>;

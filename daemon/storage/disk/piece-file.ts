@@ -158,7 +158,7 @@ export class PieceFile {
     return this.#file.fd;
   }
 
-  /** A piece's position in the file and in the map. */
+  /** Returns a piece's position in the file and in the map. */
   place(piece: number): PiecePlace {
     const { manifest } = this.content;
     const position = piece * manifest.pieceSize;
@@ -166,7 +166,7 @@ export class PieceFile {
     return { position, size, mark: ResumeMap.position(piece) };
   }
 
-  /** A piece's expected hash. Copied, because posting a view would clone the whole manifest to the worker. */
+  /** Returns a piece's expected hash. Copied, because posting a view would clone the whole manifest to the worker. */
   sha256(piece: number): Uint8Array {
     return new Uint8Array(pieceSha256(this.content.manifest, piece));
   }
@@ -199,7 +199,7 @@ export class PieceFile {
     await this.#map?.noteReferenced(pieces);
   }
 
-  /** The pieces that the resume map marks as verified and stored in this file. */
+  /** Returns the pieces that the resume map marks as verified and stored in this file. */
   async markedPieces(): Promise<number[]> {
     return (await this.#map?.marked()) ?? [];
   }
@@ -367,7 +367,7 @@ function ownerOf({ ino, mtimeNs }: BigIntStats): Owner {
   return { inode: ino, mtimeNs };
 }
 
-/** The error that pauses a download while its part file is missing. */
+/** Returns the error that pauses a download while its part file is missing. */
 export function partIsGone(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',

@@ -96,7 +96,10 @@ export class BlockingWhileQuick implements PieceIo {
   }
 }
 
-/** The strategy for a file. A call to a network file system may hang for minutes, so it never runs on the main thread. */
+/**
+ * Returns the strategy for a file. A call to a network file system may hang for minutes, so it never runs on the main
+ * thread.
+ */
 export async function pieceIoFor(path: string): Promise<PieceIo> {
   return (await isLocal(path)) ? new BlockingWhileQuick() : NOT_BLOCKING;
 }

@@ -1,7 +1,7 @@
 // The resume map of an unfinished download: a small file with one state byte per piece, written without a lock or
 // fsync. A piece is marked right after it is written, so kill -9 loses nothing; a changed boot id reveals a possible
-// power loss. It is not in SQLite, because a durable transaction per piece would put an fsync on the thread that
-// answers commands.
+// power loss. It is not in SQLite, because a durable transaction per piece would put an fsync on the thread that serves
+// commands.
 //
 //   0      4        8            12     16                48            64
 //   ┌──────┬────────┬────────────┬──────┬─────────────────┬─────────────┬────────────────┬───────────────────────┐
@@ -81,7 +81,7 @@ function isMapOf(
   );
 }
 
-/** A map of release 0.1.0 has no trailer that identifies its data file. */
+/** Reports whether a file has a map's size. A map of release 0.1.0 has no trailer that identifies its data file. */
 function hasMapSize(size: number, pieceCount: number): boolean {
   const without = MAP_HEADER_SIZE + pieceCount;
   return size === without || size === without + OWNER_SIZE;
@@ -101,7 +101,7 @@ export function doubtful(bytes: Buffer, verified: readonly number[], found: Owne
   return latest.length > 0 ? latest : [...verified];
 }
 
-/** The bytes that a map counts as verified, read without opening the download. 0 if there is no map. */
+/** Returns the bytes that a map counts as verified, read without opening the download. 0 if there is no map. */
 export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Uint8Array): number {
   const bytes = orNull(() => readFileSync(path));
   if (!bytes) return 0;
@@ -200,7 +200,7 @@ export class ResumeMap {
     return this.#file.fd;
   }
 
-  /** The offset of a piece's byte in the map. */
+  /** Returns the offset of a piece's byte in the map. */
   static position(piece: number): number {
     return MAP_HEADER_SIZE + piece;
   }

@@ -45,7 +45,10 @@ export class SlotPool {
     return this.#usedBytes;
   }
 
-  /** A slot of at least `size` bytes (≤ SLOT_SIZE_MAX), or null when the memory is all in use: then see `whenFree`. */
+  /**
+   * Returns a slot of at least `size` bytes (≤ SLOT_SIZE_MAX), or null when the memory is all in use: then see
+   * `whenFree`.
+   */
   take(size: number): Slot | null {
     assert(size > 0);
     assert(size <= SLOT_SIZE_MAX);

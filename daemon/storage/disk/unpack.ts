@@ -227,7 +227,7 @@ async function syncEach(root: DirectoryHandle, tree: Tree): Promise<void> {
   });
 }
 
-/** A free name for a damaged directory, which is moved aside and never deleted. */
+/** Returns a free name for a damaged directory, which is moved aside and never deleted. */
 export function asideName(): string {
   return `.damaged-${randomBytes(6).toString('hex')}`;
 }

@@ -62,7 +62,7 @@ export class WholeHash {
   }
 
   /**
-   * The digest, after the last piece was verified.
+   * Returns the digest, after the last piece was verified.
    * @returns null when the file could not be read back.
    */
   digest(): Promise<Uint8Array | null> {

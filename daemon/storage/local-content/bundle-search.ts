@@ -36,7 +36,7 @@ export class BundleSearch {
     this.#holders = holders;
   }
 
-  /** The files that may have the content of a group's file, the likeliest first. */
+  /** Returns the files that may have the content of a group's file, the likeliest first. */
   async candidates({ groupId, fileName }: FileRef, sizeBytes: number): Promise<Member[]> {
     const wanted = `/${pathOfFileName(fileName)}`;
     const [named, others]: [Member[], Member[]] = [[], []];

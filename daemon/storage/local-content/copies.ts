@@ -39,7 +39,10 @@ export class Copies {
     return this.find(content, purpose).next().done === false;
   }
 
-  /** The present record of a file, which may have been renamed or have changed its holder. null once it is no longer offered. */
+  /**
+   * Returns the present record of a file, which may have been renamed or have changed its holder. null once it is no
+   * longer offered.
+   */
   current(content: ContentKey, purpose: Purpose, place: Place): LocalCopy | null {
     for (const copy of this.find(content, purpose)) if (sameFile(copy, place)) return copy;
     return null;

@@ -46,9 +46,12 @@ export interface Claim {
 }
 
 export interface Holder {
-  /** The places that had the content when last seen, best first. Synchronous and lazy, since a batch calls it for each file. */
+  /**
+   * Returns the places that had the content when last seen, best first. Synchronous and lazy, since a batch calls it
+   * for each file.
+   */
   find(content: ContentKey, purpose: Purpose): Iterable<LocalCopy>;
-  /** The group's directories that were shared as one item, for this user. */
+  /** Returns the group's directories that were shared as one item, for this user. */
   bundles?(groupId: string): Iterable<Place>;
   /**
    * Reports whether the disk has each copy now (fresh proof). Another computer deletes its own copy on this result, so

@@ -54,7 +54,7 @@ export async function resolveDestination(
   }
 }
 
-/** Whether the path that the user typed leads to this destination, which may hold an earlier version. */
+/** Reports whether the path that the user typed leads to this destination, which may hold an earlier version. */
 export async function leadsTo(
   asked: string,
   { fileName, destination }: { readonly fileName: string; readonly destination: string },
@@ -80,7 +80,7 @@ async function requireUsable(
   force: boolean,
   earlier: EarlierCopy | null,
 ): Promise<void> {
-  // Uses lstat: a symbolic link blocks the name too, even a dangling one.
+  // Uses lstat: a symlink blocks the name too, even a dangling one.
   const taken = await statOrNull(directory.at(name), lstat);
   const isEarlier = taken !== null && path === earlier?.path;
   if (isEarlier && earlier.isEdited && !force) {
@@ -137,8 +137,8 @@ async function statOrNull(path: string, how: (path: string) => Promise<Stats>): 
 }
 
 /**
- * A file's name without its directory. A hidden file keeps its flat name, so that no member can plant a dotfile on
- * another's disk.
+ * Returns a file's name without its directory. A hidden file keeps its flat name, so that no member can plant a dotfile
+ * on another's disk.
  */
 function lastNameOf(fileName: string): string {
   const names = pathOfFileName(fileName).split('/');

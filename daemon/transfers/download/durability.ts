@@ -19,7 +19,7 @@ import { flushFile, isInPlace, recheck } from './finish.ts';
 import { flushTree, setTreeAside } from './finish-tree.ts';
 import type { DownloadState } from './state.ts';
 
-/** The fsync starts after this long, even if the trackers have not answered. */
+/** The fsync starts after this long, even if the trackers have not responded. */
 const SETTLE_MS_MAX = 1_000;
 
 /**
@@ -57,7 +57,7 @@ async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: st
   await flushFile(record, file, mapPath, log).finally(() => file.close());
 }
 
-/** Whether the file was written since the share registry recorded it. */
+/** Reports whether the file was written since the share registry recorded it. */
 async function isEdited(record: DownloadRecord, shares: SharePort): Promise<boolean> {
   const isSame = ({ manifestHash }: ServableShare) => Buffer.compare(manifestHash, record.manifestHash) === 0;
   const share = shares.copiesAt(record, record.destination).find(isSame);

@@ -57,14 +57,14 @@ export async function unpackDownload(
 }
 
 /**
- * Call before the basis is moved aside.
- * @throws BasisChanged when somebody wrote to a file that the new directory shares with it.
+ * Rechecks the files that the new directory shares with its basis. Call it before the basis is moved aside.
+ * @throws BasisChanged if one of them was written to.
  */
 export async function requireUnwritten(record: DownloadRecord, unpacked: Unpacked): Promise<void> {
   await inPlaceOf(record, (place) => requireSameHardLinks(stagingOf(record, place), unpacked));
 }
 
-/** @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */
+/** Renames the unpacked directory to its destination. @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */
 export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
   await inPlaceOf(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
 }
@@ -160,7 +160,7 @@ function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {
   return { parent, name: hiddenName(record), inode: record.inode };
 }
 
-/** The directory's temporary name: short, and stable across restarts. */
+/** Returns the directory's temporary name: short, and stable across restarts. */
 export function hiddenName({ id, manifestHash }: DownloadRecord): string {
   return `.mt-${id}-${Buffer.from(manifestHash).toString('hex', 0, 8)}.part`;
 }

@@ -82,7 +82,7 @@ export async function finishWhole(
   }
 }
 
-/** Whether the destination still has the content of a version that was recorded at that path. */
+/** Reports whether the destination still has the content of a version that was recorded at that path. */
 async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
   for (const copy of shares.copiesAt(record, record.destination))
     if (await hasOwnContent(copy, isCancelled)) return true;
@@ -117,7 +117,7 @@ async function checkWhole(
   );
 }
 
-/** Whether an earlier run already renamed the file to its final name. */
+/** Reports whether an earlier run already renamed the file to its final name. */
 export async function isInPlace(record: DownloadRecord): Promise<boolean> {
   if (record.inode === null) return false;
   try {
@@ -130,7 +130,7 @@ export async function isInPlace(record: DownloadRecord): Promise<boolean> {
   }
 }
 
-/** Whether an earlier attempt renamed it. A power loss may have come before that was recorded. */
+/** Reports whether an earlier attempt renamed the file. A power loss may have come before that was recorded. */
 export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
   const mayBeUntold = record.bootId !== null && record.bootId !== bootId().toString('hex');
   // A directory's part file outlives the rename, so its existence proves nothing.
@@ -139,7 +139,7 @@ export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
 }
 
 /**
- * An early check, since finishing takes a while. The rename checks again.
+ * Checks early that the destination is free or replaceable, since finishing takes a while. The rename checks again.
  * @param earlier what currently has that name.
  * @throws MtError DESTINATION_EXISTS
  */
@@ -151,9 +151,10 @@ async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promis
 }
 
 /**
- * @param earlier as in `requireFreeName`.
+ * Renames the finished file or directory to its destination, replacing an earlier version if allowed.
+ * @param earlier what currently has that name.
  * @param isLinked a directory shares hard links with its basis, which must then be removed.
- * @returns as `takePlace`.
+ * @returns the path at which an edited old version was kept, or null.
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when the user has moved the
  * basis away to keep it.
  */

@@ -91,7 +91,7 @@ export class DownloadManager implements Managed {
       .map((download) => download.row());
   }
 
-  /** Whether the logged-in user has an unfinished download of this file. */
+  /** Reports whether the logged-in user has an unfinished download of this file. */
   isFetching(file: FileRef): boolean {
     return this.#downloads.get(userFileKey(this.#userId ?? '', file))?.isActive === true;
   }
@@ -141,7 +141,7 @@ export class DownloadManager implements Managed {
     await Promise.all([...this.#downloads.values()].map((download) => download.stop()));
   }
 
-  /** The rate of users' downloads in bytes per second; null if none is receiving. */
+  /** Returns the rate of users' downloads in bytes per second; null if none is receiving. */
   #peoplesRate(): number | null {
     const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
     return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
@@ -257,12 +257,12 @@ export class DownloadManager implements Managed {
     return download;
   }
 
-  /** Whether another download, of any group or user, has the same destination. */
+  /** Reports whether another download, of any group or user, has the same destination. */
   #isTaken(destination: string, except?: Download): boolean {
     return this.#active().some((download) => download !== except && download.record.destination === destination);
   }
 
-  /** The destination names of other active downloads in the same directory. */
+  /** Returns the destination names of other active downloads in the same directory. */
   #namesBeside(destination: string): string[] {
     const others = this.#active().map(({ record }) => record.destination);
     return others
@@ -295,7 +295,10 @@ export class DownloadManager implements Managed {
     return existing;
   }
 
-  /** @throws MtError ALREADY_DOWNLOADED, unless the file was moved or edited since the last check. */
+  /**
+   * Refuses to download a file that is already here.
+   * @throws MtError ALREADY_DOWNLOADED, unless the file was moved or edited since the last check.
+   */
   async #refuseShared(file: FileRef, { force }: DownloadRequest): Promise<void> {
     const { shares } = this.#context.ports;
     const share = shares.find(file);

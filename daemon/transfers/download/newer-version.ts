@@ -16,15 +16,15 @@ import type { Download } from './download.ts';
 import type { Earlier } from './replace.ts';
 
 type VersionPorts = Pick<DataPlanePorts, 'shares' | 'trackers'>;
-/** The timeout for asking whether there is a newer version. */
+/** The timeout of the query for a newer version. */
 const ASK_MS_MAX = 2_000;
 
-/** All pieces have arrived, and it no longer switches to a newer version. */
+/** Reports whether all pieces have arrived, after which a download no longer switches to a newer version. */
 export function isEnding({ record: { phase }, open }: Download): boolean {
   return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
 }
 
-/** Whether the group now has other content under that name. @throws MtError the trackers' refusal. */
+/** Reports whether the group now has other content under that name. @throws MtError the trackers' refusal. */
 export async function isReplaced(
   { groupId, fileName, manifestHash }: DownloadRecord,
   trackers: VersionPorts['trackers'],
@@ -74,9 +74,9 @@ export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): 
 }
 
 /**
- * Whether one of these versions is unchanged at its recorded path. An edit is recorded before the trackers accept it as
- * a version; if they never did, this is its only copy.
- * @throws MtError if the trackers cannot be asked.
+ * Reports whether one of these versions is unchanged at its recorded path. An edit is recorded before the trackers
+ * accept it as a version; if they never did, this is its only copy.
+ * @throws MtError if the trackers cannot be queried.
  */
 export async function isAnyUntouched(
   { shares, trackers }: VersionPorts,
@@ -92,13 +92,13 @@ export async function isAnyUntouched(
   return false;
 }
 
-/** Whether nothing was modified and, in a directory, nothing was added. */
+/** Reports whether nothing was modified and, in a directory, nothing was added. */
 async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
   if ((await compareShare(share)) !== 'intact') return false;
   return !share.tree || (await findAdded(share.path, readTreeIndex(share.tree))) === null;
 }
 
-/** The group's newest version, when the finished download is an earlier one; else null. */
+/** Returns the group's newest version, when the finished download is an earlier one; else null. */
 export function newerVersion(record: DownloadRecord, shares: SharePort): number | null {
   const newer = record.phase === 'complete' ? shares.newerVersion(record) : null;
   return newer !== null && newer > record.version ? newer : null;

@@ -12,7 +12,10 @@ const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */
 const PIECES_AT_ONCE = 3;
 
-/** Whether the file or directory still has the content of the share. False also if it cannot be read, or on cancellation. */
+/**
+ * Reports whether the file or directory still has the content of the share. False also if it cannot be read, or on
+ * cancellation.
+ */
 export async function hasOwnContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
   const old = await Basis.open(share);
   if (!old) return false;
@@ -20,12 +23,15 @@ export async function hasOwnContent(share: ServableShare, isCancelled: () => boo
   return await isContent(read, decodeManifest(share.manifest)).finally(() => old.close());
 }
 
-/** null if nothing is there. */
+/** Returns a path's ctime in ns, or null if nothing is there. */
 export async function ctimeOf(path: string): Promise<bigint | null> {
   return (await lstat(path, { bigint: true }).catch(() => null))?.ctimeNs ?? null;
 }
 
-/** @param read fills `into` from `position` on, and tells whether it could. */
+/**
+ * Reports whether every piece matches the manifest.
+ * @param read fills `into` from `position` on, and returns whether it could.
+ */
 export async function isContent(
   read: (into: Buffer, position: number) => Promise<boolean>,
   manifest: Manifest,

@@ -9,14 +9,17 @@ export function requestOf(record: DownloadRecord, mapPath: string): SwarmRequest
   return { ...record, mapPath, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
 }
 
-/** The newest version is left unnamed, so that its download follows a newer one. */
+/**
+ * Returns the reference by which the download is located. The newest version is left unnamed, so that its download
+ * follows a newer version.
+ */
 function versionRef({ groupId, fileName, version, isEarlier, isRemoved, manifestHash }: DownloadRecord): VersionRef {
   return { groupId, fileName, ...(isEarlier && (isRemoved ? { manifestHash } : { version })) };
 }
 
 /**
- * The reason for a stall according to the record alone. null: not stalled; undefined: it is running, so its sources
- * must be asked.
+ * Returns the reason for a stall according to the record alone. null: not stalled; undefined: the download is running,
+ * so its sources decide.
  */
 export function reasonOf(
   { phase, reason, reasonCode, userId }: DownloadRecord,

@@ -16,12 +16,12 @@ import { removeStaging } from '../../storage/disk/unpack.ts';
 import { inPlaceOf, wasReplaced } from '../fetch/directory.ts';
 
 /**
- * Marks a directory for deletion. Another user with write access to the parent could rename one of our directories into
- * its place, but could not give it this mode.
+ * The mode that tags a directory for deletion. Another user with write access to the parent could rename one of our
+ * directories into its place, but could not give it this mode.
  */
 const GIVEN_UP = 0o1700;
 
-/** Attempts to remove the replaced directory. */
+/** The number of attempts to remove the replaced directory. */
 const ATTEMPTS_MAX = 4;
 
 /**
@@ -65,8 +65,8 @@ export async function takePlace(
 }
 
 /**
- * The name is unused between the two renames, so they run without an await. Linux could swap atomically (renameat2 with
- * RENAME_EXCHANGE), but Node does not expose that.
+ * Moves the old version aside and the new version into its place. The name is unused between the two renames, so they
+ * run without an await. Linux could swap atomically (renameat2 with RENAME_EXCHANGE), but Node does not expose that.
  * @returns false if the destination does not exist.
  */
 function swap({ name, aside, made }: { name: string; aside: string; made: string }, record: DownloadRecord): boolean {
@@ -137,8 +137,8 @@ export async function discardOld(record: DownloadRecord): Promise<string | null>
 }
 
 /**
- * A ctime in ns. Writes to the old version before this time were seen by the comparison, which ran after the content
- * was complete. If the part file is gone, the time at which the old version was moved aside is used.
+ * Returns the ctime, in ns, before which writes to the old version were seen by the comparison, which ran after the
+ * content was complete. If the part file is gone, the time at which the old version was moved aside is used.
  */
 async function comparedAtNs(
   { partPath }: DownloadRecord,
@@ -150,8 +150,8 @@ async function comparedAtNs(
 }
 
 /**
- * On a file system without modes, such as a USB stick, anyone who can write to one directory can write to all. They
- * could not make us remove anything that they cannot remove themselves.
+ * Reports whether the file system supports modes. Without them, as on a USB stick, anyone who can write to one
+ * directory can write to all, and so could not make us remove anything that they cannot remove themselves.
  */
 async function knowsModes(place: DirectoryHandle, name: string): Promise<boolean> {
   const trial = place.at(`${name}.part`);
@@ -166,7 +166,7 @@ async function knowsModes(place: DirectoryHandle, name: string): Promise<boolean
   }
 }
 
-/** The temporary name of the replaced version: short, hidden, and stable across restarts. */
+/** Returns the temporary name of the replaced version: short, hidden, and stable across restarts. */
 function replacedName({ id }: DownloadRecord): string {
   return `.mt-${id}.old`;
 }

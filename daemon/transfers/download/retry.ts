@@ -3,9 +3,9 @@
 import { backoffMs } from '../../../codec/backoff.ts';
 
 const PAUSE_MS_MIN = 1_000;
-/** About as long as a person waits after fixing the cause. */
+/** The longest usual delay: about as long as a person waits after fixing the cause. */
 const PAUSE_MS_MAX = 10_000;
-/** For conditions that may last days, and for retries that query the trackers. */
+/** The longest delay for conditions that may last days, and for retries that query the trackers. */
 export const LONG_PAUSE_MS_MAX = 60_000;
 
 export class Retry {

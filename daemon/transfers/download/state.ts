@@ -43,7 +43,7 @@ export class DownloadState {
     return this.#record;
   }
 
-  /** Not available for a download that became durable in an earlier run. */
+  /** The decoded manifest. Not available for a download that became durable in an earlier run. */
   get manifest(): Manifest {
     this.#manifest ??= decodeManifest(this.#record.manifest);
     return this.#manifest;
@@ -136,7 +136,10 @@ export class DownloadState {
     this.#sync();
   }
 
-  /** The finished file's last flush has failed. That holds until `noteFile` or `noteDirectory` begins another attempt. */
+  /**
+   * Records that the finished file's last flush has failed. That holds until `noteFile` or `noteDirectory` begins
+   * another attempt.
+   */
   noteFailedFlush(): void {
     this.change({ bootId: FAILED_FLUSH });
   }

@@ -21,19 +21,19 @@ export interface OpenContext extends FetchContext {
 
 /** A content, and where it is written. */
 export interface Target extends FileRef {
-  /** Encoded. */
+  /** The encoded manifest. */
   readonly manifest: Uint8Array;
   readonly manifestHash: Uint8Array;
   readonly sizeBytes: number;
   readonly publisher: string;
-  /** Absolute, and in one directory. */
+  /** `destination` and `partPath` are absolute, and in the same directory. */
   readonly destination: string;
   readonly partPath: string;
 }
 
 /** A request to fetch a whole content from the swarm. */
 export interface SwarmRequest extends Target {
-  /** How the trackers are asked for it. */
+  /** The reference by which the trackers locate the content. */
   readonly versionRef: VersionRef;
   /**
    * `newest`: a user's download, which follows a newer version. `earlier`: one that does not. `staged`: a folder's, which yields to users'
@@ -41,6 +41,6 @@ export interface SwarmRequest extends Target {
    */
   readonly kind: 'newest' | 'earlier' | 'staged';
   readonly mapPath: string;
-  /** Only from this user's daemons; null: from all. */
+  /** Restricts the sources to this user's daemons; null allows all. */
   readonly peer: string | null;
 }

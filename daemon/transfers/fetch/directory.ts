@@ -7,7 +7,10 @@ import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { failAt } from '../../base/system/disk-error.ts';
 import type { Target } from './context.ts';
 
-/** @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws. */
+/**
+ * Runs `work` with a handle on the download's directory.
+ * @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws.
+ */
 export async function inPlaceOf<T>({ partPath }: Target, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
   const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch(failAt(partPath));
   return await work(place).finally(() => place.close());
@@ -24,7 +27,9 @@ export async function removePart(target: Target): Promise<void> {
   }
 }
 
-/** Another user with write access put something else under this name. It is neither finished nor shared. */
+/**
+ * Returns the error for a path at which another user has put something else. That file is neither finished nor shared.
+ */
 export function wasReplaced(path: string): MtError {
   return new MtError('PERMISSION', `Something else has taken the place of "${path}"`);
 }

@@ -9,7 +9,10 @@ export interface Found {
   readonly manifest: Uint8Array;
 }
 
-/** @throws MtError the trackers' refusal; PROTOCOL if their manifest does not match its hash. */
+/**
+ * Fetches a file's sources and its manifest, and checks that they agree.
+ * @throws MtError the trackers' refusal; PROTOCOL if their manifest does not match its hash.
+ */
 export async function locate(
   trackers: TrackerPort,
   file: VersionRef,
@@ -32,7 +35,7 @@ export async function locate(
   return { located, manifest };
 }
 
-/** Whether the trackers have named a source other than this daemon. */
+/** Reports whether the trackers have named a source other than this daemon. */
 export function hasPeers({ peers }: LocatedFile, own: { readonly fingerprint: string }): boolean {
   return peers.some(({ fingerprint }) => fingerprint !== own.fingerprint);
 }

@@ -22,7 +22,7 @@ export interface PartPaths {
 export interface OpenedPart {
   readonly file: PieceFile;
   readonly verified: number[];
-  /** Those of them for which the map's word was taken. */
+  /** The verified pieces that were trusted from the resume map, without hashing. */
   readonly unhashed: number[];
   /** The file was empty, so it is one hole now. */
   readonly isNew: boolean;
@@ -62,7 +62,7 @@ export async function openPartFile(
   }
 }
 
-/** Whether the open file is the one at `path`. */
+/** Reports whether the open file is the one at `path`. */
 export async function isAt(path: string, file: PieceFile): Promise<boolean> {
   try {
     const [there, open] = await Promise.all([lstat(path, { bigint: true }), file.stat()]);
@@ -145,7 +145,7 @@ export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number
   });
 }
 
-/** Whether all of these pieces match. Marks nothing. */
+/** Reports whether all of these pieces match. Marks nothing. */
 async function areRight(file: PieceFile, disk: PieceDisk, pieces: readonly number[]): Promise<boolean> {
   for (let from = 0; from < pieces.length; from += CHECKS_AT_ONCE) {
     const some = pieces.slice(from, from + CHECKS_AT_ONCE);

@@ -1,5 +1,5 @@
 // Fetches selected pieces to repair a share. They go into a separate file that is not served, and the trackers are not
-// told, because this daemon already shares the content.
+// notified, because this daemon already shares the content.
 
 import { reasonIn } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -14,7 +14,7 @@ import { joining, Sources } from './sources.ts';
 import { findSpaceProblem } from './space.ts';
 
 const CHECK_INTERVAL_MS = 250;
-/** After this long without a piece, other repairs get their turn. */
+/** After this long without a piece the fetch fails, so that other repairs can run. */
 const STALL_MS_MAX = 60_000;
 /** A fetch counts as active for this long after content arrived. */
 const MOVING_MS = 3_000;

@@ -20,7 +20,7 @@ interface Stall {
   readonly useful: number;
   /** The peers that could not be connected, with the reason. */
   readonly failures: readonly { readonly userId: string; readonly error: MtError }[];
-  /** Why the trackers cannot be asked; null when they can. */
+  /** Why the trackers cannot be queried; null when they can. */
   readonly trackers: { readonly code: string; readonly message: string } | null;
   readonly onlyUser: string | null;
   /** Peers that were banned for what they sent; not among the known ones. */
@@ -56,7 +56,10 @@ const RELAY_ADVICE = 'The routers between you may need a relay. For the command 
 
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
 
-/** The codes are public (`reason_code`): they may be added to, never changed. */
+/**
+ * Chooses the most specific reason for a stall. The codes are public (`reason_code`): they may be added to, never
+ * changed.
+ */
 function reasonOf(stall: Stall): StallReason {
   const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = stall;
   if (limit !== null) {
@@ -113,7 +116,7 @@ function count(number: number, noun: string): string {
   return number === 1 ? `1 ${noun}` : `${number} ${noun}s`;
 }
 
-/** The error after a while without a source. */
+/** Returns the error after a while without a source. */
 export function noSourceError(fileName: string, reason: StallReason | null): MtError {
   return new MtError(
     'NO_SEEDERS',
@@ -125,9 +128,9 @@ export function noSourceError(fileName: string, reason: StallReason | null): MtE
   );
 }
 
-/** For a folder, which retries by itself. */
+/** The error for a folder's fetch without a source. It has no advice, since a folder retries by itself. */
 export class NoSeeders extends MtError {
-  /** Without the file's name. */
+  /** The reason, without the file's name. */
   readonly why: Reason;
 
   constructor(fileName: string, why = withCause('Nobody who has this file is online', 'no_source')) {

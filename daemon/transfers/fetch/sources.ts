@@ -13,16 +13,19 @@ import { dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
 import type { FetchContext } from './context.ts';
 
-/** Links per download. More sources add no speed. */
+/** Connections per download. More sources add no speed. */
 const PEER_LINKS_MAX = 100;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
 /** The most concurrent dials. */
 const DIALS_MAX = 24;
 const RETRY_MS_MIN = 200;
-/** The longest retry delay while a source may only be restarting … */
+/** The longest retry delay while a source may only be restarting. */
 const RETRY_MS_SOON = 1_000;
-/** … until its lease has surely expired (LEASE_MS). The trackers report no return before that. */
+/**
+ * The short delay applies for this many attempts, until the source's lease has surely expired (LEASE_MS). The trackers
+ * report no return before that.
+ */
 const SOON_ATTEMPTS = 40;
 const RETRY_MS_MAX = 15_000;
 /** How often a direct connection is retried for a source that is reached through a relay. */
@@ -34,7 +37,10 @@ const RENEW_PAUSE_MS = 1_000;
 const ASK_AGAIN_MS = 3_000;
 /** The polling backs off, since many downloads may wait for days. */
 const ASK_AGAIN_MS_MAX = 30_000;
-/** A tracker with a quorum answers in milliseconds; without one, it would wait for its own timeout. */
+/**
+ * The timeout of a ticket request. A tracker with a quorum responds in milliseconds; without a quorum, it would wait
+ * for its own timeout.
+ */
 const ASK_MS_MAX = 3_000;
 /** After a new epoch, ticket renewals are spread over this time. Seeders allow 10 s. */
 const RENEW_SPREAD_MS = 2_000;
@@ -45,17 +51,17 @@ interface Source {
   isNamed: boolean;
   state: 'idle' | 'dialling' | 'linked';
   attempts: number;
-  /** By performance.now(). */
+  /** When to dial next, by performance.now(). */
   retryAtMs: number;
-  /** Why the last attempt or link failed. */
+  /** Why the last attempt or connection failed. */
   error: MtError | null;
   cancel: (() => void) | null;
   link: PeerLink | null;
-  /** The peer lost an address since `link` was opened, so the link may be silently dead. */
+  /** The peer has lost an address since the connection was opened, so the connection may be silently dead. */
   isLinkInDoubt: boolean;
 }
 
-/** The receiver of new links. */
+/** The receiver of new connections. */
 interface LinkTaker {
   readonly isBanned: (fingerprint: string) => boolean;
   /** A large transfer: use parallel streams for a lone source. */
@@ -66,11 +72,11 @@ interface LinkTaker {
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
   readonly onLink: (link: PeerLink) => void;
-  /** Passes a renewed ticket to the open links. */
+  /** Passes a renewed ticket to the open connections. */
   readonly onTicket: (ticket: Uint8Array) => void;
 }
 
-/** Adds new links to this swarm as sources. */
+/** Returns the callbacks that add new connections to this swarm as sources. */
 export function joining(swarm: Swarm): LinkTaker {
   return {
     isBanned: (fingerprint) => swarm.isBanned(fingerprint),
@@ -91,7 +97,7 @@ export interface SourcesOptions extends LinkTaker {
   readonly onlyUser: string | null;
   /** Called if the file has a newer version. Without it, that is an error. */
   readonly onReplaced?: (located: LocatedFile) => void;
-  /** The trackers refused permanently: the file or the membership is gone. */
+  /** Called when the trackers refuse permanently: the file or the membership is gone. */
   readonly onRefused: (error: MtError) => void;
 }
 
@@ -102,14 +108,14 @@ export class Sources {
   readonly #stop = new AbortController();
   #ticket: Uint8Array | null = null;
   #renewing = false;
-  /** On the clock of performance.now(), since this computer's wall clock may be wrong. */
+  /** When to renew the ticket, by performance.now(), since this computer's wall clock may be wrong. */
   #renewAtMs = 0;
   #renewedAtMs = -Infinity;
   #locateError: MtError | null = null;
   #askedAgainCount = 0;
   readonly #timer: NodeJS.Timeout;
 
-  /** @param located the trackers' answer, if there is one already. */
+  /** @param located the trackers' response, if there is one already. */
   constructor(context: FetchContext, options: SourcesOptions, located: LocatedFile | null) {
     this.#context = context;
     this.#options = options;
@@ -120,12 +126,12 @@ export class Sources {
     this.#work();
   }
 
-  /** Peers that could be sources. */
+  /** The number of peers that could be sources. */
   get known(): number {
     return this.#sources.size - this.banned;
   }
 
-  /** Peers that the trackers list but that are banned. */
+  /** The number of listed peers that are banned. */
   get banned(): number {
     let count = 0;
     for (const fingerprint of this.#sources.keys()) if (this.#options.isBanned(fingerprint)) count++;
@@ -147,17 +153,17 @@ export class Sources {
     return this.#locateError;
   }
 
-  /** The sources that are not connected, with the reason. */
+  /** Returns the sources that are not connected, with the reason. */
   failures(): { userId: string; error: MtError }[] {
     return [...this.#sources.values()].flatMap(({ state, error, info }) =>
       state === 'linked' || !error || this.#options.isBanned(info.fingerprint) ? [] : [{ userId: info.user_id, error }],
     );
   }
 
-  /** A download link ended. */
+  /** Handles a closed download connection, and schedules a redial if the peer is still listed. */
   lost(link: PeerLink, error: MtError): void {
     const source = this.#sources.get(link.fingerprint);
-    // A better link may have replaced it.
+    // A better connection may have replaced it.
     if (!source || source.link !== link) return;
     source.cancel?.(); // a direct route was being tried
     source.link = null;
@@ -228,7 +234,7 @@ export class Sources {
     if (hasMoved && source.state === 'dialling') source.cancel?.();
   }
 
-  /** Forgets a source that the trackers no longer list. An open link continues until the peer closes it. */
+  /** Forgets a source that the trackers no longer list. An open connection continues until the peer closes it. */
   #forget(fingerprint: string): void {
     const source = this.#sources.get(fingerprint);
     if (!source) return;
@@ -274,7 +280,7 @@ export class Sources {
     const { file, manifestHash, onLink, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
-    // An open link stays in use while a direct route is tried.
+    // An open connection stays in use while a direct route is tried.
     const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
     if (source.state !== 'linked') source.state = 'dialling';
     source.isLinkInDoubt = false;
@@ -320,7 +326,7 @@ export class Sources {
     const most = source.attempts < SOON_ATTEMPTS ? RETRY_MS_SOON : RETRY_MS_MAX;
     const pauseMs = backoffMs({ minMs: RETRY_MS_MIN, maxMs: most }, source.attempts);
     source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
-    // We may have missed a new epoch, or a newer version that this source has instead. Ask the trackers once.
+    // We may have missed a new epoch, or a newer version that this source has instead. Query the trackers once.
     const mayBeStale = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
     if (mayBeStale || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
     const { fileName } = this.#options.file;

@@ -1,4 +1,5 @@
-// The asking side of fresh proof: opens a link to one holder, sends it the copies in frames, and closes the link again.
+// The requesting side of fresh proof: connects to one holder, sends it the copies in frames, and closes the connection
+// again.
 
 import { closing } from '../../../codec/closing.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
@@ -11,10 +12,14 @@ import type { Claim } from '../../storage/local-content/holder.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import type { ProofPorts } from './gather.ts';
 
-/** For one frame. The holder checks a few hundred files, or walks a bundle. */
+/** The timeout for one frame's response. The holder checks a few hundred files, or walks a bundle. */
 const ANSWER_MS_MAX = 20_000;
 
-/** As `ProofPorts.ask`. What was confirmed before a failure counts. @param ticket for the holder's opener, if the caller has one. */
+/**
+ * Requests that a holder confirm these copies. Confirmations received before a failure count.
+ * @param ticket the ticket that opens the connection, if the caller has one.
+ * @returns `older` for a daemon of an older release.
+ */
 export async function askForProof(
   context: FetchContext,
   groupId: string,
@@ -58,14 +63,14 @@ class Conversation implements LinkOwner {
   readonly #signal: AbortSignal;
   #link: PeerLink | null = null;
   #stopDialling: (() => void) | null = null;
-  /** What the conversation waits for. */
+  /** The pending dial or response. */
   #pending: PromiseWithResolvers<readonly boolean[]> | null = null;
 
   constructor(signal: AbortSignal) {
     this.#signal = signal;
   }
 
-  /** @returns false if the peer cannot confirm. @throws MtError */
+  /** Dials the holder. @returns false if the peer does not support proofs. @throws MtError */
   async open(
     { ports, dialler }: FetchContext,
     groupId: string,
@@ -93,7 +98,7 @@ class Conversation implements LinkOwner {
     return this.#link!.welcome.confirms === true;
   }
 
-  /** @throws MtError */
+  /** Sends one frame of copies, and returns whether each is confirmed. @throws MtError */
   async confirm(copies: readonly Claim[]): Promise<readonly boolean[]> {
     const answer = this.#next();
     this.#link!.tell({

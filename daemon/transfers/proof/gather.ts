@@ -1,5 +1,5 @@
-// Gathers fresh proof (codec/tracker/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
-// the result with a commit, and may delete a content once the log has accepted its eviction.
+// Gathers fresh proof (codec/tracker/proof.ts): has the listed holders check their copies, in batches. It deletes
+// nothing. The caller sends the result with a commit, and may delete a content once the log has accepted its eviction.
 
 import { NO_PATH } from '../../../codec/control/folder-api.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
@@ -8,13 +8,13 @@ import type { Result } from '../../../codec/wire/rpc.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
 import type { Claim } from '../../storage/local-content/holder.ts';
 
-/** For one group. */
+/** The dependencies of gathering proof in one group. */
 export interface ProofPorts {
-  /** Unix ms. Unlike a monotonic clock, it counts the time that a computer sleeps. */
+  /** Returns Unix ms. Unlike a monotonic clock, it counts the time that a computer sleeps. */
   nowMs(): number;
-  /** @returns null if the trackers are of an older release. @throws MtError */
+  /** Lists the holders of these contents. @returns null if the trackers are of an older release. @throws MtError */
   locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
-  /** As `ProofTransfers.askForProof`. */
+  /** Requests that a holder confirm these copies. Never fails. @returns `older` for a daemon of an older release. */
   ask(holder: RemoteHolder, copies: readonly Claim[]): Promise<readonly boolean[] | 'older'>;
 }
 
@@ -25,7 +25,7 @@ export interface Need {
   readonly others: number;
 }
 
-/** `last_copy`: the trackers list no other holder, online or not. */
+/** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
 export type NoProof = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
 
 export interface Proof {
@@ -33,16 +33,23 @@ export interface Proof {
   readonly commit: NonNullable<Commit['proof']>;
   /** By hash: the field `by` of its eviction, or why there is no proof. */
   readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
-  /** By hash, the name of a snapshot that has the content. Only an archive or a keeper has then been asked. */
+  /** By hash, the name of a snapshot that has the content. Only an archive or a keeper was then queried. */
   readonly snapshots: ReadonlyMap<string, string>;
-  /** False once the oldest confirmation is too old to act on. Check it again after the commit. */
+  /** Reports whether the oldest confirmation is still recent enough to act on. Check it again after the commit. */
   isFresh(): boolean;
 }
 
-/** The log guards against other daemons; this only bounds how long ago their disks were checked. */
+/**
+ * The maximum age of a confirmation. The log guards against other daemons; this only bounds how long ago their disks
+ * were checked.
+ */
 const PROOF_MS_MAX = 60_000;
 
-/** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
+/**
+ * Queries holders in turn until each content has enough confirmations.
+ * @param needs at most BATCH_ITEMS_MAX, each content once.
+ * @throws MtError if the trackers cannot be queried.
+ */
 export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
   const located = await ports.locate(needs.map(({ hash }) => hash));
   if (!located) {
@@ -71,7 +78,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
       );
     if (open.length === 0) continue;
     const askedAtMs = ports.nowMs();
-    // No folder has a file at NO_PATH, so a daemon of any release answers from its archive alone.
+    // No folder has a file at NO_PATH, so a daemon of any release checks only its archive.
     const answer = await ports.ask(
       holder,
       open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),

@@ -1,9 +1,10 @@
-// The daemons that sent wrong bytes of a content. A ban outlives the read, so that the next range request does not ask them again.
+// The daemons that sent wrong bytes of a content. A ban outlives the read, so that the next range request does not use
+// them again.
 
 import { LRUCache } from 'lru-cache';
 import { upTo } from '../../../codec/maps.ts';
 
-/** A seeder's scrub may have repaired its copy by then. */
+/** The duration of a ban. A seeder's scrub may have repaired its copy by then. */
 const BAN_MS = 10 * 60_000;
 const BANS_MAX = 10_000;
 

@@ -1,5 +1,5 @@
-// The insides of bundles (directories that were shared as one content). The trackers know no names in a bundle, so its tree document is read
-// from the start of its content.
+// Indexes of bundles (directories that were shared as one content). The trackers know no names in a bundle, so its tree
+// document is read from the start of its content.
 
 import { LRUCache } from 'lru-cache';
 import { decodeTree, type TreeEntry } from '../../../codec/content/tree.ts';
@@ -14,7 +14,7 @@ const INDEXES_MAX = 64;
 const CACHED_ENTRIES_MAX = 4 * (TREE_ENTRIES_MAX + 1);
 
 export interface BundleEntry extends TreeEntry {
-  /** Of a file's bytes in the content. */
+  /** The offset of a file's bytes in the content. */
   readonly offset: number;
   /** Its index among the children of its directory. */
   readonly rank: number;
@@ -28,7 +28,7 @@ export interface BundleIndex {
 
 export class Bundles {
   readonly #reader: Reader;
-  /** By group and manifest hash, since anybody can publish a known manifest in another group. */
+  /** Cached by group and manifest hash, since anybody can publish a known manifest in another group. */
   readonly #indexes = new LRUCache<string, BundleIndex>({
     max: INDEXES_MAX,
     maxSize: CACHED_ENTRIES_MAX,
@@ -40,9 +40,12 @@ export class Bundles {
     this.#reader = reader;
   }
 
-  /** @throws MtError as a read does; PROTOCOL if the publisher's tree document is invalid. */
+  /**
+   * Returns a bundle's index, from the cache or its tree document.
+   * @throws MtError as a read does; PROTOCOL if the publisher's tree document is invalid.
+   */
   async indexOf(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<BundleIndex> {
-    // Also for an index that is at hand: this is the check that the session may read it.
+    // This runs for a cached index too, because it checks that the session may read the bundle.
     const { treeSize = 0, size } = await this.#reader.manifest(access, ref, wait);
     const key = `${ref.hash} ${ref.groupId}`;
     // Another caller's failure may be that caller's own, such as a cancelled request.

@@ -1,4 +1,5 @@
-// A subprocess that becomes the program in its arguments, confined to the working directory. If it cannot, it says why on stderr.
+// A subprocess that executes the program in its arguments, confined to the working directory. If it cannot, it writes
+// the reason to stderr.
 import { writeSync } from 'node:fs';
 import { execConfined } from '../../../codec/system/process/confine.ts';
 import { CANNOT_CONFINE_EXIT } from './thumbnail-limits.ts';

@@ -1,5 +1,6 @@
-// Whether this computer can confine the HEIC decoder. That is found out by a trial without a picture, so no picture can cause the decoder
-// to run unconfined. The trial is a subprocess, because a service manager's filter may kill a process that calls Landlock.
+// Tests whether this computer can confine the HEIC decoder. The trial uses no picture, so no picture can cause the
+// decoder to run unconfined. It is a subprocess, because a service manager's filter may kill a process that calls
+// Landlock.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -19,19 +20,25 @@ const CANNOT_START_EXITS = [126, 127];
 /** The programs whose trial has succeeded. A failed one is repeated, since its cause may pass. */
 const confinable = new Set<string>();
 
-/** The command that runs `command` confined to its working directory. */
+/** Returns the command that runs `command` confined to its working directory. */
 export function confined(command: readonly string[]): [string, ...string[]] {
   const worker = ownProgram('confine-worker', () => fileURLToPath(workerUrl('confine-worker', import.meta.url)));
   return [process.execPath, worker, ...command];
 }
 
-/** The environment for that command. The single executable needs a directory from which it may load code (addons.ts). */
+/**
+ * Returns the environment of a confined command. The single executable needs a directory from which it may load code
+ * (addons.ts).
+ */
 export function environmentIn(directory: string): NodeJS.ProcessEnv {
   const { PATH, HOME, XDG_RUNTIME_DIR, XDG_STATE_HOME } = process.env;
   return { PATH: `/usr/bin:/bin:${PATH}`, TMPDIR: directory, HOME, XDG_RUNTIME_DIR, XDG_STATE_HOME };
 }
 
-/** @returns null if the program can run confined. @throws if the trial has no result, as on an overloaded computer. */
+/**
+ * Returns why the program cannot run confined, or null if it can.
+ * @throws if the trial has no result, as on an overloaded computer.
+ */
 export async function whyUnconfined(program: string): Promise<string | null> {
   if (!MAY_CONFINE) return 'only Linux can confine it';
   if (confinable.has(program)) return null;

@@ -1,8 +1,9 @@
-// A few turns that requesters take in rotation, so that one with a long queue delays each of the others by one job.
+// A semaphore that grants permits to requesters round-robin, so that a requester with a long queue delays each of the
+// others by one job.
 
 export class FairSemaphore {
   readonly #limits: { readonly total: number; readonly each: number };
-  /** The requester whose turn is next comes first. No set is empty. */
+  /** The waiters by requester, in round-robin order. No set is empty. */
   readonly #waiting = new Map<string, Set<() => void>>();
   /** The requester of each running job. */
   readonly #running: string[] = [];
@@ -11,7 +12,7 @@ export class FairSemaphore {
     this.#limits = limits;
   }
 
-  /** @throws the signal's reason, if it is aborted before the turn. */
+  /** Runs `work` with a permit. @throws the signal's reason, if it aborts while waiting. */
   async use<R>(requester: string, signal: AbortSignal, work: () => Promise<R>): Promise<R> {
     signal.throwIfAborted();
     const turn = Promise.withResolvers<void>();
@@ -33,7 +34,7 @@ export class FairSemaphore {
     }
   }
 
-  /** At most one turn has become possible since the last call. */
+  /** Grants the next permit. At most one has become available since the last call. */
   #grant(): void {
     const { total, each } = this.#limits;
     const hasRoom = (requester: string) => this.#running.filter((other) => other === requester).length < each;

@@ -24,7 +24,7 @@ import type { Reader } from './reader.ts';
 /** The symlinks that one path may lead through, as in Linux. */
 const SYMLINKS_MAX = 40;
 const SYMLINKS_AT_ONCE = 16;
-/** About as many as a page of the trackers has. */
+/** The page size inside a bundle: about that of the trackers' pages. */
 const BUNDLE_PAGE_NODES = 1_000;
 
 export interface GroupTreeOptions {
@@ -34,7 +34,7 @@ export interface GroupTreeOptions {
   readonly groupId: string;
   /** null: the newest. */
   readonly revision: number | null;
-  /** The group's path of the tree's top, which nothing leads out of. Default: the whole group. */
+  /** The tree's root, as a path in the group. No path or symlink can leave it. Default: the whole group. */
   readonly root?: string;
   readonly timeoutMs: number;
 }
@@ -42,12 +42,12 @@ export interface GroupTreeOptions {
 /** One resolution of a path. */
 interface Walk {
   readonly wait: Wait;
-  /** Fixed by the first answer. */
+  /** Fixed by the trackers' first response. */
   revision: number | null;
   symlinksLeft: number;
 }
 
-/** Where a path has led: to an entry that is no symlink, and for a bundle to a path inside it. */
+/** A resolved path: an entry that is no symlink, and for a bundle a path inside it. */
 interface Place {
   readonly row: PathRow;
   readonly inner: string;
@@ -142,12 +142,12 @@ export class GroupTree implements FileTree {
     return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, symlinksLeft: SYMLINKS_MAX };
   }
 
-  /** @param path untrusted, below the root. */
+  /** Validates and resolves an untrusted path, relative to the root. */
   async #resolveTyped(path: string, walk: Walk): Promise<Place | null> {
     return path === '' || pathProblem(path) === null ? await this.#resolve(join(this.#root, path), [], walk) : null;
   }
 
-  /** @param path in the group. */
+  /** Resolves a path in the group, following symlinks. */
   async #resolve(path: string, symlinks: readonly string[], walk: Walk): Promise<Place | null> {
     const { access, groupId } = this.#options;
     if (path !== '' && pathProblem(path) !== null) return null;
@@ -173,8 +173,8 @@ export class GroupTree implements FileTree {
   }
 
   /**
-   * A symlink into a bundle that is unavailable is left out, so that its directory can still be listed. A detailed listing, from which
-   * copies are made, shows it as a directory that cannot be opened.
+   * Returns the node of a symlink's target. A symlink into an unavailable bundle is left out, so that its directory can
+   * still be listed. A detailed listing, from which copies are made, shows it as a directory that cannot be opened.
    */
   async #targetNode(symlink: PathRow, { symlinks }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
     const target = await this.#follow(symlink, symlinks, walk);
@@ -202,7 +202,7 @@ export class GroupTree implements FileTree {
     return await bundles.indexOf(access, this.#contentOf(bundle), wait);
   }
 
-  /** @param inner the entry of the bundle `row`, if the node is inside it. */
+  /** Converts a row to a tree node. @param inner the entry of the bundle `row`, if the node is inside it. */
   #node(row: PathRow, path: string, inner?: BundleEntry): TreeNode {
     const { changed_at, thinned = false } = row;
     const availability = availabilityOf(row);
@@ -227,7 +227,7 @@ export class GroupTree implements FileTree {
   }
 }
 
-/** The version that was asked for is gone if an older one stands in for it. */
+/** Returns a row's availability. The requested version counts as gone if an older version stands in for it. */
 function availabilityOf({ availability, thinned }: PathRow): PathRow['availability'] {
   return availability && thinned ? 'gone' : availability;
 }

@@ -10,8 +10,9 @@ import { confined, environmentIn, whyUnconfined } from './confinement.ts';
 import { HEIC_BYTES_MAX, HEIC_CPU_SECONDS_MAX, PIXELS_MAX } from './thumbnail-limits.ts';
 
 /**
- * The decoders need files. The shell sets their limits, and deletes the files even if this process is killed meanwhile.
- * `ulimit -f` counts 512 bytes. A file with several pictures yields out-1.jpg, out-2.jpg and so on.
+ * The wrapper script for the decoders, which need files. It sets their limits, and deletes the files even if this
+ * process is killed meanwhile. `ulimit -f` counts 512 bytes. A file with several pictures yields out-1.jpg, out-2.jpg
+ * and so on.
  */
 const SCRIPT = `directory=$1; shift
 trap 'rm -rf "$directory"' EXIT; trap exit HUP INT TERM PIPE
@@ -20,7 +21,7 @@ cat >in.heic && "$@" </dev/null >/dev/null && { cat out.jpg || cat out-1.jpg; }`
 
 export interface ConvertedHeic {
   readonly jpeg: Buffer;
-  /** libheif rotates the pixels, and some versions still keep the tag that asks for a rotation. */
+  /** The orientation tag must be ignored: libheif rotates the pixels, and some versions still keep the tag. */
   readonly isUpright: boolean;
   /** Why the decoder ran unconfined; null if it was confined. */
   readonly unconfined: string | null;
@@ -30,7 +31,7 @@ export function findHeicDecoder(): string | null {
   return findTool('heif-dec', 'heif-convert', 'sips');
 }
 
-/** @returns null without a decoder, and if it fails or exceeds a limit. */
+/** Converts a HEIC picture to JPEG. @returns null without a decoder, and if it fails or exceeds a limit. */
 export async function convertHeic(bytes: Uint8Array, timeoutMs: number): Promise<ConvertedHeic | null> {
   const heic = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const decoder = findHeicDecoder();
@@ -49,7 +50,11 @@ export async function convertHeic(bytes: Uint8Array, timeoutMs: number): Promise
   }
 }
 
-/** Each picture and tile has a box:   size (20) | "ispe" | version, flags (0) | width | height */
+/**
+ * Reports whether any picture or tile exceeds PIXELS_MAX. Each has a box:
+ *
+ *   size (20) | "ispe" | version, flags (0) | width | height
+ */
 function declaresTooManyPixels(heic: Buffer): boolean {
   const start = '\0\0\0\x14ispe\0\0\0\0';
   for (let at = heic.indexOf(start); at >= 0 && at + 20 <= heic.length; at = heic.indexOf(start, at + 20))
@@ -73,7 +78,7 @@ function runLimited(
     try {
       process.kill(-child.pid!, 'SIGKILL');
     } catch {
-      // All have ended.
+      // All processes have exited.
     }
   };
   const deadline = setTimeout(killAll, timeoutMs);

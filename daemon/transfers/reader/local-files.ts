@@ -9,7 +9,7 @@ export class LocalFiles {
     this.#source = source;
   }
 
-  /** Concurrent loads of slices each iterate from the first copy. */
+  /** Yields the copies, opening each once. Concurrent loads of slices each iterate from the first copy. */
   async *[Symbol.asyncIterator](): AsyncGenerator<PieceFile> {
     for (let index = 0; ; index++) {
       this.#opened[index] ??= this.#source.next();

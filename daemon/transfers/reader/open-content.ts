@@ -1,5 +1,5 @@
-// One session's access to one content: its manifest, its links to the seeders, and the periodic check that the session may still read it.
-// Consecutive range requests share it.
+// One session's access to one content: its manifest, its connections to the seeders, and the periodic check that the
+// session may still read it. Consecutive range requests share it.
 
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -13,9 +13,9 @@ import { type ContentRef, type ReadAccess, versionRefOf } from './ports.ts';
 import { Seeders, type Sender, type SliceFetch, Unavailable } from './seeders.ts';
 import { unavailableError } from './unavailable.ts';
 
-/** With the time for an answer, a removal ends a running read within 5 s. */
+/** The interval of access checks. With the response time, a removal stops a running read within 5 s. */
 const RECHECK_MS = 2_000;
-/** A failure is reported without the holders' names rather than late. */
+/** The timeout for listing holders. A failure is reported without their names rather than late. */
 const NAMING_MS_MAX = 500;
 /** The kernel and file managers repeat a failed read at once. For this long, a repetition does not wait again. */
 const FAILURE_MS = 1_000;
@@ -46,7 +46,7 @@ export class OpenContent {
     return this.#ended.signal;
   }
 
-  /** The trackers have just allowed this session to have the content. */
+  /** Records that the trackers have just granted this session access to the content. */
   renew(located: LocatedFile): void {
     const known = new Set(this.#located.peers.map(({ fingerprint }) => fingerprint));
     // A seeder that has just come online is worth another attempt.
@@ -55,7 +55,7 @@ export class OpenContent {
     this.#locatedAtMs = performance.now();
   }
 
-  /** The copies on this computer, one at a time. The caller closes each. @throws MtError OVERLOADED */
+  /** Yields the copies on this computer, one at a time. The caller closes each. @throws MtError OVERLOADED */
   async *openLocal(): AsyncGenerator<PieceFile, undefined> {
     const { copies } = this.access.fetching.ports;
     const content = versionRefOf(this.ref);
@@ -115,7 +115,10 @@ export class OpenContent {
     this.#seeders = null;
   }
 
-  /** Without a quorum a read continues for as long as a ticket lasts, as a download does. */
+  /**
+   * Checks at the trackers that the session may still read the content. Without a quorum a read continues for as long
+   * as a ticket lasts, as a download does.
+   */
   async #recheck(): Promise<void> {
     const { trackers } = this.access.fetching.ports;
     try {

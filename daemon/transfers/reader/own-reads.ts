@@ -39,7 +39,7 @@ export class OwnReads {
     return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#parts.access });
   }
 
-  /** Of the file's current version. @returns null if it has none. */
+  /** Returns the thumbnail of the file's current version, or null if it has none. */
   async thumbnail(groupId: string, path: string, wait: Wait & { isLarge: boolean }): Promise<Buffer | null> {
     const file = await this.tree({ groupId, revision: null, timeoutMs: wait.timeoutMs }).find(path, wait.signal);
     return await this.#thumbnails.of(file, { access: this.#parts.access, groupId, requester: groupId, ...wait });
@@ -50,7 +50,7 @@ export class OwnReads {
     this.#thumbnails.close();
   }
 
-  /** The size applies at once, even if the disk is too full to remember it. */
+  /** Resizes the cache at once, even if the disk is too full to store the setting. */
   async resizeCache(sizeBytes: number): Promise<void> {
     await this.reader.cache.resize(sizeBytes);
     try {
@@ -68,7 +68,10 @@ export class OwnReads {
     void dropPurged(this.reader, this.#parts.client, groupId);
   }
 
-  /** @param isMember of the user's groups as the trackers have just reported them. */
+  /**
+   * Drops the reads and cached slices of groups that the user has left.
+   * @param isMember reflects what the trackers have just reported.
+   */
   onMemberships(isMember: (groupId: string) => boolean): void {
     const error = new MtError('NOT_MEMBER', 'You are no longer a member of the group');
     void this.reader.drop(({ groupId }) => !isMember(groupId), error);

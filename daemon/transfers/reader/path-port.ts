@@ -4,7 +4,7 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { ofVersion } from '../../network/trackers/tracker-port.ts';
 import type { GroupPath, PathPort } from './ports.ts';
 
-/** @param asked `detailed` is as in codec/tracker/path-rpc.ts. */
+/** Builds the reader's view of the trackers' tree. The option `detailed` is as in codec/tracker/path-rpc.ts. */
 export function makePathPort(client: Pick<TrackerClient, 'read'>, asked: { readonly detailed?: true } = {}): PathPort {
   const ofPath = ({ groupId, path, revision }: GroupPath) => ({ group_id: groupId, path, revision, ...asked });
   return {

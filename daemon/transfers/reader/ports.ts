@@ -6,7 +6,7 @@ import type { FetchContext } from '../fetch/context.ts';
 
 export interface Wait {
   readonly signal: AbortSignal;
-  /** For each answer of the trackers, and for each wait for a seeder. */
+  /** The timeout for each response of the trackers, and for each wait for a seeder. */
   readonly timeoutMs: number;
 }
 
@@ -24,7 +24,10 @@ export interface PathPort {
   listHolders(file: VersionRef, wait: Wait): Promise<RemoteHolderRow[]>;
 }
 
-/** One session's view: its tracker calls, its key for dialling peers, and its local copies. Reads share links only within one such object. */
+/**
+ * One session's view: its tracker calls, its key for dialling peers, and its local copies. Reads share connections only
+ * within one such object.
+ */
 export interface ReadAccess {
   readonly paths: PathPort;
   readonly fetching: FetchContext;

@@ -4,7 +4,10 @@ import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Reader } from './reader.ts';
 
-/** If the trackers do not answer, the group's whole cache goes: no later event would ask again. */
+/**
+ * Drops a group's purged contents. If the trackers do not respond, it drops the group's whole cache, since no later
+ * event would retry.
+ */
 export async function dropPurged(reader: Reader, client: TrackerClient, groupId: string): Promise<void> {
   const all = reader.hashesOf(groupId);
   const unknown = new Set<string>();

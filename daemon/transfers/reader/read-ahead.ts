@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 const AHEAD_BYTES_MAX = 32 * MIB;
 /** One read's window starts here, and doubles whenever its consumer has to wait. */
 const WINDOW_BYTES_FIRST = MIB;
-/** 160 MB/s at a round trip of 100 ms. */
+/** The largest window: 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES_MAX = 16 * MIB;
 /** A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when a faster read needs the memory. */
 const SLOW_CONSUMER_MS = 1_000;
@@ -24,7 +24,7 @@ export interface Demand {
 export interface SliceStream extends SliceSpan {
   readonly sliceSize: number;
   readonly signal: AbortSignal;
-  /** @returns a buffer from `ReadAhead.take`, which the stream gives back. */
+  /** Loads a slice into a buffer from `ReadAhead.take`, which the stream releases. */
   load(index: number, demand: Demand): Promise<Buffer>;
   consume(index: number, bytes: Buffer): Promise<void>;
 }
@@ -40,7 +40,7 @@ interface Window {
   /** The slices that follow the consumer's, in order. Each counts against the budget. */
   readonly ahead: Loading[];
   sizeBytes: number;
-  /** By performance.now(); Infinity while the consumer waits for a slice. */
+  /** When the consumer got its slice, by performance.now(); Infinity while it waits for one. */
   consumingSinceMs: number;
   /** Its consumer was slow with the last slice. */
   isSlow: boolean;
@@ -54,7 +54,7 @@ export class ReadAhead {
   #freeBytes = 0;
   #aheadBytes = 0;
 
-  /** A buffer of `size` bytes, in memory of `sliceSize`. */
+  /** Returns a buffer of `size` bytes, in memory of `sliceSize`. */
   take(size: number, sliceSize: number): Buffer {
     const memory = this.#free.get(sliceSize)?.pop();
     if (memory) this.#freeBytes -= sliceSize;
@@ -67,7 +67,10 @@ export class ReadAhead {
     getOrInsert(this.#free, buffer.byteLength, () => []).push(buffer);
   }
 
-  /** @throws the signal's reason at once, or what `load` or `consume` throws. */
+  /**
+   * Loads the stream's slices with read-ahead, and consumes them in order.
+   * @throws the signal's reason at once, or what `load` or `consume` throws.
+   */
   async run(stream: SliceStream): Promise<void> {
     const { first, last, sliceSize, signal } = stream;
     const window: Window = {
@@ -145,7 +148,10 @@ function startLoading(stream: SliceStream, index: number, level: Demand['level']
   return loading;
 }
 
-/** Unlike `Promise.race` with a lasting promise, it retains nothing once `work` has settled. */
+/**
+ * Awaits `work`, or rejects as soon as `signal` aborts. Unlike `Promise.race` with a lasting promise, it retains
+ * nothing once `work` has settled.
+ */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);

@@ -1,7 +1,8 @@
-// The verified range reader: given a content and a byte range, it passes on bytes whose piece has matched its SHA-256. `mt cat`, `mt mount`
-// and previews all read through it. Every read asks the trackers first, so nobody gets cached bytes without being allowed to have them now.
+// The verified range reader: given a content and a byte range, it passes on bytes whose piece has matched its SHA-256.
+// `mt cat`, `mt mount` and previews all read through it. The trackers authorise every read first, so nobody gets cached
+// bytes without being allowed to have them now.
 //
-//   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ seeders ──▶ seeder-link
+//   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ seeders
 
 import type { ByteRange, ByteSink } from '../../../codec/content/file-tree.ts';
 import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
@@ -17,9 +18,12 @@ import type { CachedContent, SliceCache } from './slice-cache.ts';
 import { SliceLoader } from './slice-loader.ts';
 import { sliceSizeOf, slicesOf } from './slices.ts';
 
-/** An unused content keeps its manifest and links this long, for the next range request. */
+/** An unused content keeps its manifest and connections this long, for the next range request. */
 const LINGER_MS = 5_000;
-/** A program that reads thousands of small files must not leave a connection open for each. */
+/**
+ * The maximum number of unused open contents. A program that reads thousands of small files must not leave a connection
+ * open for each.
+ */
 const LINGERING_MAX = 8;
 /** The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within the timeout. */
 const PATIENCE_SHARE = 0.8;
@@ -53,7 +57,7 @@ export class Reader {
     this.cache = cache;
   }
 
-  /** As `FileTree.read` (codec/content/file-tree.ts), for a range of a content. */
+  /** Streams a verified range of a content to `sink`, like `FileTree.read` (codec/content/file-tree.ts). */
   read(access: ReadAccess, ref: ContentRef, range: ReadRange, sink: ByteSink, wait: Wait): Promise<void> {
     return this.#using(access, ref, wait, async (opened) => {
       if (range.first + range.length > opened.content.manifest.size) {
@@ -63,7 +67,7 @@ export class Reader {
     });
   }
 
-  /** @throws MtError unless the session may read the content now. */
+  /** Returns a content's manifest. @throws MtError unless the session may read the content now. */
   manifest(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Manifest> {
     return this.#using(access, ref, wait, async ({ content }) => content.manifest);
   }
@@ -84,7 +88,7 @@ export class Reader {
     await this.cache.drop(matches);
   }
 
-  /** The hashes of the group's contents that are cached or being read. */
+  /** Returns the hashes of the group's contents that are cached or being read. */
   hashesOf(groupId: string): string[] {
     const read = [...[...this.#opening].map(({ ref }) => ref), ...[...this.#opened].map(({ content }) => content.ref)];
     return [
@@ -143,7 +147,7 @@ export class Reader {
     }
   }
 
-  /** Asks the trackers whether the session may have the content, and counts one more user of it. */
+  /** Has the trackers authorise the session for the content, opens it if needed, and counts one more user of it. */
   async #acquire(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Opened> {
     const { trackers } = access.fetching.ports;
     const opening = { ref, refusal: null };

@@ -1,5 +1,5 @@
-// One link over which a seeder sends requested slices (`parts` in codec/peer/peer-messages.ts). It answers in order, so anything but the next
-// bytes of the oldest request ends the link.
+// One connection over which a seeder sends requested slices (`parts` in codec/peer/peer-messages.ts). The seeder
+// responds in order, so anything but the next bytes of the oldest request closes the connection.
 import { DELTA_PIECE_SIZE_MAX } from '../../../codec/content/chunk-signatures.ts';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -12,7 +12,10 @@ import { Bitfield } from '../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
 import type { Slice } from './slices.ts';
 
-/** Requests cannot be withdrawn, so a link gets only what it sends in this time and two round trips. That bounds the delay of a seek. */
+/**
+ * Requests cannot be withdrawn, so a connection gets only what it sends in this time and two round trips. That bounds
+ * the delay of a seek.
+ */
 const IN_FLIGHT_MS = 250;
 const REQUESTS_MAX = WAITING_MAX / 2;
 /** Fewer bytes than this are no progress, so that a seeder cannot keep a read alive with a trickle. */
@@ -45,10 +48,10 @@ export interface SeederLinkParts<R> {
   readonly speed: Speed;
   readonly budget: DownloadBudget;
   readonly resources: Pick<SwarmResources, 'downLimiter' | 'downMeter'>;
-  /** It has more pieces, or room for more requests. */
+  /** Called when the seeder has more pieces, or capacity for more requests. */
   readonly onChange: () => void;
   readonly onArrived: (request: R) => void;
-  /** The buffers of these requests are no longer written to. */
+  /** Called on close with the unfinished requests, whose buffers are no longer written to. */
   readonly onClose: (unanswered: R[], error: MtError) => void;
 }
 
@@ -60,7 +63,10 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
   readonly #requests: R[] = [];
   #have: Bitfield | null = null;
   #pendingBytes = 0;
-  /** Of the oldest request: its bytes in whole frames, its bytes on the wire, and since when it is the oldest. */
+  /**
+   * The progress of the oldest request: its bytes in whole frames, its bytes on the wire, and since when it is the
+   * oldest.
+   */
   #receivedBytes = 0;
   #heardBytes = 0;
   #beganMs = 0;
@@ -91,12 +97,12 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     return this.isCapable && this.#have?.has(piece) === true;
   }
 
-  /** The expected time until a slice that is requested now has arrived. */
+  /** Returns the expected time until a slice that is requested now has arrived. */
   msUntil({ size }: Slice): number {
     return (this.#pendingBytes + size) / this.#parts.speed.bytesPerMs;
   }
 
-  /** How long the oldest request has taken, and will still take at its speed so far. */
+  /** Returns how long the oldest request has taken, and will still take at its speed so far. */
   timing(nowMs: number): { elapsedMs: number; remainingMs: number } {
     const elapsedMs = nowMs - this.#beganMs;
     const remainingBytes = this.#requests[0]!.slice.size - this.#heardBytes;
@@ -110,7 +116,7 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     this.link.tell({ type: 'parts', piece, parts: [[offset, size]] });
   }
 
-  /** Closes the link, which is the only way to withdraw its requests, and remembers how slow it was. */
+  /** Closes the connection, which is the only way to withdraw its requests, and remembers how slow it was. */
   abandon(nowMs: number): void {
     this.#parts.speed.add({ bytes: this.#heardBytes, ms: nowMs - this.#beganMs }, 0);
     this.link.close(new MtError('TIMEOUT', 'It sends too slowly'));
@@ -127,7 +133,10 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     this.#parts.onChange();
   }
 
-  /** @throws MtError PROTOCOL, which ends the link. */
+  /**
+   * Returns a block's destination in the oldest request's buffer.
+   * @throws MtError PROTOCOL, which closes the connection.
+   */
   onBlock(_link: PeerLink, { piece, offset, size }: BlockHeader): Buffer {
     const request = this.#requests[0];
     const at = this.#receivedBytes;

@@ -19,7 +19,7 @@ const CHECK_INTERVAL_MS = 100;
 /** A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast. */
 const REPLACE_AFTER_MS = 1_000;
 const REPLACE_FACTOR = 4;
-/** A slice fails after this many links ended while sending it, since each may have counted as progress. */
+/** A slice fails after this many connections ended while sending it, since each may have counted as progress. */
 const LOSSES_MAX = 8;
 
 export interface Sender {
@@ -63,7 +63,7 @@ export interface SeedersOptions {
   readonly manifest: Manifest;
   readonly located: LocatedFile;
   readonly isBanned: (fingerprint: string) => boolean;
-  /** The trackers no longer let this session have the content. */
+  /** Called when the trackers revoke this session's access to the content. */
   readonly onRefused: (error: MtError) => void;
 }
 
@@ -73,7 +73,7 @@ export class Seeders {
   readonly #budget: DownloadBudget;
   readonly #sources: Sources;
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
-  /** By fingerprint. A speed outlives its link. */
+  /** By fingerprint. A speed outlives its connection. */
   readonly #links = new Map<string, SeederLink<Job>>();
   readonly #speeds = new Map<string, Speed>();
   /** Not requested from anybody yet, oldest first. */
@@ -103,7 +103,10 @@ export class Seeders {
     return !this.isConnected && this.#queue.length === 0;
   }
 
-  /** `into` is written to until the promise settles. @throws Unavailable; MtError CANCELLED once the slice is not wanted. */
+  /**
+   * Fetches a slice, and resolves with its sender. `into` is written to until the promise settles.
+   * @throws when no seeder delivers it; MtError CANCELLED once the slice is not wanted.
+   */
   fetch(request: SliceFetch): Promise<Sender> {
     if (this.#isClosed) return Promise.reject(cancelled());
     const job: Job = { ...request, result: Promise.withResolvers(), progressAtMs: performance.now(), losses: 0 };
@@ -112,7 +115,7 @@ export class Seeders {
     return job.result.promise;
   }
 
-  /** Ends the link of a seeder that has just been banned. */
+  /** Closes the connection to a seeder that has just been banned. */
   disconnect(fingerprint: string): void {
     this.#links.get(fingerprint)?.link.close();
   }
@@ -127,7 +130,7 @@ export class Seeders {
 
   #adopt(link: PeerLink, isBanned: SeedersOptions['isBanned']): void {
     const { fingerprint, userId } = link;
-    // A direct link replaces a relayed one.
+    // A direct connection replaces a relayed one.
     this.#links.get(fingerprint)?.link.close();
     const speed = this.#speeds.get(fingerprint) ?? new Speed();
     this.#speeds.set(fingerprint, speed);
@@ -214,7 +217,7 @@ export class Seeders {
     const error = this.#unavailable(true);
     for (const job of late) job.losses = LOSSES_MAX;
     for (const job of late) job.result.reject(error);
-    // Their links end in this same turn, before anybody can reuse the buffers.
+    // Their connections end in this same turn, before anybody can reuse the buffers.
     for (const seeder of [...this.#links.values()]) {
       if (seeder.requests.some((job) => late.has(job))) seeder.abandon(nowMs);
     }

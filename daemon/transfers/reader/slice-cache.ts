@@ -42,7 +42,7 @@ export class SliceCache {
   readonly #isOptional: boolean;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #sizeBytesMax: number;
-  /** What each file counts, by its name, least recently used first. Read from the disk at first use. */
+  /** The size charged for each file, by name, least recently used first. Read from the disk at first use. */
   #known: Map<string, number> | null = null;
   #sizeBytes = 0;
   /** The last write or deletion of each name that is still running. Operations on one name keep their order. */
@@ -108,7 +108,7 @@ export class SliceCache {
     return this.#delete([nameOf(content, index)]);
   }
 
-  /** One for each slice. */
+  /** Returns the content of each cached slice, with repetitions. */
   contents(): CachedContent[] {
     return [...this.#files.keys()].map(contentOf);
   }
@@ -150,7 +150,7 @@ export class SliceCache {
     this.#files.delete(name);
   }
 
-  /** The least recently used files that together have this many bytes, or all. */
+  /** Returns the least recently used files that together have this many bytes, or all. */
   #oldest(sizeBytes: number, isEligible = (_name: string) => true): string[] {
     const names: string[] = [];
     let sum = 0;
@@ -164,7 +164,7 @@ export class SliceCache {
   }
 
   /**
-   * Evicts until the disk has room for this write above its reserve, and begins it.
+   * Evicts until this write fits above the disk's reserve, and begins it.
    * @throws NodeJS.ErrnoException ENOSPC if nothing is left to evict.
    */
   async #admit(name: string, bytes: Buffer): Promise<Write> {
@@ -229,12 +229,12 @@ export class SliceCache {
   }
 }
 
-/** A small file counts as one piece, which bounds the number of files. */
+/** Returns the size charged for a file. A small file counts as one piece, which bounds the number of files. */
 function countedSize(size: number): number {
   return Math.max(size, PIECE_SIZE_MIN);
 }
 
-/** The group is in hex, since some disks ignore case. */
+/** Returns a part's file name. The group is in hex, since some disks ignore case. */
 function nameOf({ groupId, hash }: CachedContent, part: Part): string {
   return `${Buffer.from(groupId).toString('hex')}-${hash}-${part}`;
 }
@@ -244,7 +244,10 @@ function contentOf(name: string): CachedContent {
   return { groupId: Buffer.from(group, 'hex').toString(), hash };
 }
 
-/** Oldest first. A directory that cannot be read is an empty cache, and the next write reports why. */
+/**
+ * Lists the cached files, oldest first. A directory that cannot be read is an empty cache, and the next write reports
+ * why.
+ */
 function filesIn(directory: string): { name: string; size: number }[] {
   try {
     const files = readdirSync(directory).map((name) => {

@@ -37,7 +37,7 @@ export class SliceLoader {
   readonly #content: OpenContent;
   readonly #cache: SliceCache;
   readonly #memory: ReadAhead;
-  /** Of pieces with several slices. */
+  /** The cached proofs of pieces with several slices. */
   readonly #proofs: LRUCache<number, PieceProof>;
   /** Slices that are cached only from the proof of their piece until they are read. */
   readonly #staged = new Set<number>();
@@ -53,7 +53,7 @@ export class SliceLoader {
     this.#proofs = new LRUCache({ max: Math.max(2, Math.min(manifest.pieceCount, proofsMax)) });
   }
 
-  /** @returns a buffer from `ReadAhead.take`. */
+  /** Loads and verifies one slice, into a buffer from `ReadAhead.take`. */
   async load(index: number, plan: ReadPlan, demand: Demand): Promise<Buffer> {
     const slice = sliceAt(this.#content.manifest, index);
     const proof = await this.#proofOf(slice.piece, plan);
@@ -81,7 +81,10 @@ export class SliceLoader {
     if (plan.isCached(slice.index)) await this.#store(slice, into);
   }
 
-  /** @returns null if the thread is busy, or the piece has several slices: a hash state cannot be passed to a thread. */
+  /**
+   * Verifies a slice on the verifying thread.
+   * @returns null if the thread is busy, or the piece has several slices: a hash state cannot be passed to a thread.
+   */
   #matchInThread({ piece }: Slice, bytes: Buffer): Promise<boolean> | null {
     const { manifest, access } = this.#content;
     if (manifest.pieceSize > sliceSizeOf(manifest)) return null;
@@ -93,7 +96,10 @@ export class SliceLoader {
     yield ({ index }, into) => this.#cache.get(this.#content.ref, index, into);
   }
 
-  /** A content that was dropped from the cache has been ended before, so no late slice brings it back. */
+  /**
+   * Caches a slice unless the content was closed. A content is closed before it is dropped from the cache, so no late
+   * slice brings it back.
+   */
   async #store({ index }: Slice, bytes: Buffer): Promise<void> {
     if (!this.#content.signal.aborted) await this.#cache.put(this.#content.ref, index, bytes);
   }
@@ -133,7 +139,10 @@ export class SliceLoader {
     }
   }
 
-  /** @returns null if the place lacks a slice, or the piece is wrong there. */
+  /**
+   * Hashes a piece from one source into its proof.
+   * @returns null if the source lacks a slice, or the piece is wrong there.
+   */
   async #scan(piece: number, place: Place, signal: AbortSignal): Promise<PieceProof | null> {
     const { manifest } = this.#content;
     const load = (index: number, demand: Demand) => {

@@ -7,12 +7,12 @@ import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 export const SLICE_SIZE_MAX = 1024 * 1024;
 
 export interface Slice {
-  /** In the content. */
+  /** The slice's index in the content. */
   readonly index: number;
   readonly position: number;
   readonly size: number;
   readonly piece: number;
-  /** In the piece. */
+  /** The slice's offset in its piece. */
   readonly offset: number;
 }
 
@@ -22,7 +22,7 @@ export interface SliceSpan {
   readonly last: number;
 }
 
-/** Of every slice but the content's last. */
+/** Returns the size of every slice but the content's last. */
 export function sliceSizeOf({ pieceSize }: Manifest): number {
   return Math.min(pieceSize, SLICE_SIZE_MAX);
 }
@@ -34,7 +34,7 @@ export function sliceAt(manifest: Manifest, index: number): Slice {
   return { index, position, size, piece, offset: position - piece * manifest.pieceSize };
 }
 
-/** The slices that have the bytes from `start` up to `end`, which is exclusive. */
+/** Returns the slices that have the bytes from `start` up to `end`, which is exclusive. */
 export function slicesOf(manifest: Manifest, { start, end }: { start: number; end: number }): SliceSpan {
   const size = sliceSizeOf(manifest);
   return { first: Math.floor(start / size), last: Math.ceil(Math.min(end, manifest.size) / size) - 1 };
@@ -61,7 +61,11 @@ export class PieceProof {
     return new PieceProof(pieceSha256(manifest, piece), [createHash('sha256')]);
   }
 
-  /** @param scan passes each slice of the piece to `add`, in order. @returns null unless together they have the piece's hash. */
+  /**
+   * Hashes a piece, and records the state before each slice.
+   * @param scan passes each slice of the piece to `add`, in order.
+   * @returns null unless together they have the piece's hash.
+   */
   static async of(
     manifest: Manifest,
     piece: number,

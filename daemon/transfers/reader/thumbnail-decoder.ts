@@ -12,7 +12,7 @@ import { type DecodeOptions, readFrames, writeFrame } from './thumbnail-frames.t
 import { DECODE_MS_MAX, DECODER_IDLE_MS, THUMBNAIL_BYTES_MAX } from './thumbnail-limits.ts';
 
 const START_MS_MAX = 30_000;
-/** After a failed start, so that requests cannot start one process each. */
+/** The pause after a failed start, so that requests cannot start one process each. */
 const START_PAUSE_MS = 10_000;
 const STDERR_LENGTH_MAX = 1_000;
 
@@ -39,7 +39,11 @@ export class Decoder {
     return this.#process?.isAlive ? this.#process.child.pid : undefined;
   }
 
-  /** @returns null if the picture cannot be decoded within the limits. @throws MtError INTERNAL if the decoder does not start. */
+  /**
+   * Makes a thumbnail, or a large copy, of a picture.
+   * @returns null if the picture cannot be decoded within the limits.
+   * @throws MtError INTERNAL if the decoder does not start.
+   */
   decode(picture: Uint8Array, isLarge = false): Promise<Buffer | null> {
     const decoding = this.#last.then(async () => {
       const converted = isHeic(picture) ? await convertHeic(picture, this.#times.decodeMsMax) : undefined;
@@ -86,7 +90,7 @@ export class Decoder {
 class DecoderProcess {
   readonly child: ChildProcessWithoutNullStreams;
   isAlive = true;
-  /** Its last words. */
+  /** The end of the process's error output. */
   stderr = '';
   readonly #frames: AsyncGenerator<Buffer, undefined>;
 
@@ -103,7 +107,7 @@ class DecoderProcess {
     this.#frames = readFrames(this.child.stdout, THUMBNAIL_BYTES_MAX);
   }
 
-  /** @returns null, and kills the process, unless its next frame comes in time. */
+  /** Returns the next frame. If none comes in time, kills the process and returns null. */
   async next(timeoutMs: number): Promise<Buffer | null> {
     const deadline = setTimeout(() => this.kill(), timeoutMs);
     const frame = (await this.#frames.next().catch(() => null))?.value;

@@ -17,7 +17,7 @@ export function writeFrame(output: Writable, bytes: Uint8Array): void {
   output.write(bytes);
 }
 
-/** @throws RangeError for a frame above `sizeMax`, before it is buffered. */
+/** Yields the frames of a stream. @throws RangeError for a frame above `sizeMax`, before it is buffered. */
 export async function* readFrames(input: AsyncIterable<Buffer>, sizeMax: number): AsyncGenerator<Buffer, undefined> {
   const header = Buffer.alloc(HEADER_SIZE);
   let target = header;

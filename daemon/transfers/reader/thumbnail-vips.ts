@@ -10,7 +10,7 @@ import { IS_SINGLE, readOwnFile } from '../../../codec/system/base/own-files.ts'
 
 const PAGE_SIZE = 64 * 1024;
 
-/** Node's types lack it. */
+/** Node's type definitions lack WebAssembly. */
 declare const WebAssembly: {
   readonly Memory: new (pages: object) => object;
   readonly Module: new (code: Uint8Array) => object;
@@ -21,7 +21,7 @@ export function loadVips(memoryBytesMax: number): Promise<typeof Vips> {
   const script = readVipsFile('vips-node.js').toString();
   const compiled = new WebAssembly.Module(readVipsFile('vips.wasm'));
 
-  /** The script asks for 2 GiB, and has no option for it. */
+  /** Caps the memory. The script requests 2 GiB, and has no option to change that. */
   class Memory extends WebAssembly.Memory {
     constructor(pages: object) {
       super({ ...pages, maximum: memoryBytesMax / PAGE_SIZE });

@@ -1,14 +1,15 @@
-// The decoder: a subprocess that turns pictures on stdin into thumbnails on stdout (thumbnail-frames.ts). Its first frame is empty, and
-// says that it is ready. An empty answer means that the picture is refused. It ends with its input, so it outlives no parent.
+// The decoder: a subprocess that turns pictures on stdin into thumbnails on stdout (thumbnail-frames.ts). Its first
+// frame is empty, and signals readiness. An empty response means that the picture is refused. It exits at the end of
+// its input, so it does not outlive its parent.
 import type Vips from 'wasm-vips';
 import { LARGE_SIDE, THUMBNAIL_SIDE, THUMBNAIL_SOURCE_BYTES_MAX } from '../../../codec/http/pictures.ts';
 import { type DecodeOptions, readFrames, writeFrame } from './thumbnail-frames.ts';
 import { DECODER_BYTES_MAX, PIXELS_MAX, THUMBNAIL_BYTES_MAX } from './thumbnail-limits.ts';
 import { loadVips } from './thumbnail-vips.ts';
 
-/** libvips chooses a loader by the bytes, whatever the file's name is. */
+/** The allowed loaders. libvips chooses a loader by the bytes, whatever the file's name is. */
 const LOADERS = ['Jpeg', 'Png', 'Webp', 'Nsgif', 'Tiff', 'Uhdr'].map((format) => `VipsForeignLoad${format}Buffer`);
-/** Of those formats, in hex. Any other file would cost a new process. */
+/** The magic numbers of those formats, in hex. Any other file would cost a new process. */
 const SIGNATURE = /^(ffd8ff|89504e47|52494646.{8}57454250|47494638|4949|4d4d)/;
 const NOTHING = new Uint8Array();
 
@@ -27,7 +28,10 @@ async function serve(): Promise<void> {
   process.exit(0);
 }
 
-/** Upright, in sRGB, and without metadata. @throws if libvips fails. */
+/**
+ * Returns a WebP that is upright, in sRGB and without metadata; empty for a refused picture.
+ * @throws if libvips fails.
+ */
 function thumbnailOf(vips: typeof Vips, picture: Buffer, options: DecodeOptions): Uint8Array {
   if (!SIGNATURE.test(picture.toString('hex', 0, 12))) return NOTHING;
   if (pixelCountOf(vips, picture) > PIXELS_MAX) return NOTHING;
@@ -37,7 +41,10 @@ function thumbnailOf(vips: typeof Vips, picture: Buffer, options: DecodeOptions)
   }
 }
 
-/** The header holds a copy of the file, which is freed before the picture is decoded. */
+/**
+ * Reads the pixel count from the header. The header holds a copy of the file, which is freed before the picture is
+ * decoded.
+ */
 function pixelCountOf(vips: typeof Vips, picture: Buffer): number {
   using header = vips.Image.newFromBuffer(picture, '', { access: 'sequential' });
   return header.width * header.height;
@@ -49,7 +56,7 @@ function shrink(vips: typeof Vips, picture: Buffer, side: number, { isLarge, isU
     no_rotate: isUpright,
     option_string: 'fail_on=truncated',
   });
-  // The page has an icon behind each thumbnail.
+  // Remove transparency, since the page has an icon behind each thumbnail.
   using opaque = small.hasAlpha() ? small.flatten({ background: 255 }) : small.copy();
   return opaque.webpsaveBuffer({ Q: 72, effort: 1, keep: 'none' });
 }

@@ -1,5 +1,6 @@
-// Thumbnails, made on demand. Each is stored in the reader's cache under its picture's content, so it has that cache's rules: the trackers
-// are asked at each request, and it goes with the content's slices after a purge or the end of a membership.
+// Thumbnails, made on demand. Each is stored in the reader's cache under its picture's content, so it has that cache's
+// rules: the trackers authorise each request, and it is deleted with the content's slices after a purge or the end of a
+// membership.
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
@@ -22,7 +23,7 @@ const CHECKSUM_SIZE = 32;
 export interface ThumbnailRequest extends Wait {
   readonly access: ReadAccess;
   readonly groupId: string;
-  /** Who takes turns with others: a user, or a link. */
+  /** The key for fair queueing: a user, or a public link. */
   readonly requester: string;
   /** An uncropped copy for the viewer. */
   readonly isLarge: boolean;
@@ -41,10 +42,13 @@ export class Thumbnails {
     this.#decoder = new Decoder(log);
   }
 
-  /** @returns null if the file has none. @throws MtError as `FileTree.read` does, or INTERNAL. */
+  /**
+   * Returns a file's thumbnail, from the cache or newly made; null if it has none.
+   * @throws MtError as `FileTree.read` does, or INTERNAL.
+   */
   async of(file: TreeNode, request: ThumbnailRequest): Promise<Buffer | null> {
     if (file.kind !== 'file' || !mayHaveThumbnail(file)) return null;
-    // It would be fetched for nothing.
+    // Without a decoder, the file would be fetched for nothing.
     if (/\.hei[cf]$/i.test(file.path) && findHeicDecoder() === null) return null;
     if (file.availability === 'gone') throw contentGone(file.path);
     const ref = { groupId: request.groupId, fileName: file.file_name, hash: file.hash };
@@ -52,7 +56,7 @@ export class Thumbnails {
     return await this.#reader.whileAllowed(request.access, ref, request, async (allowed) => {
       const known = await this.#known(ref, file, request);
       if (known !== undefined) return known;
-      // A wait for a holder would only take a turn from pictures that can be read.
+      // Waiting for a holder would only take a permit from pictures that can be read.
       if (file.availability === 'offline') throw new MtError('NO_SEEDERS', 'No computer that has this file is online');
       return await this.#turns.use(request.requester, AbortSignal.any([request.signal, allowed]), async () => {
         while (this.#making.has(tag)) await this.#making.get(tag)!.catch(() => {});
@@ -67,7 +71,7 @@ export class Thumbnails {
     this.#decoder.close();
   }
 
-  /** @returns undefined if it has yet to be made. */
+  /** Returns the cached thumbnail, null after a recent failure, or undefined if it has yet to be made. */
   async #known(ref: ContentRef, file: FileNode, request: ThumbnailRequest): Promise<Buffer | null | undefined> {
     if (this.#failed.has(tagOf(file, request))) return null;
     const stored = await this.#reader.cache.getWhole(ref, partOf(file, request));
@@ -75,7 +79,10 @@ export class Thumbnails {
     return thumbnail && checksumOf(thumbnail).equals(stored!.subarray(0, CHECKSUM_SIZE)) ? thumbnail : undefined;
   }
 
-  /** A picture that has been read is decoded and stored even if its requester has gone, so that leaving early repeats no work. */
+  /**
+   * Reads, decodes and caches a picture. Once read, it is finished even if its requester has gone, so that leaving
+   * early repeats no work.
+   */
   async #make(ref: ContentRef, file: FileNode, request: ThumbnailRequest, allowed: AbortSignal) {
     const known = await this.#known(ref, file, request);
     if (known !== undefined) return known;

@@ -8,7 +8,7 @@ const LISTED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
 
 export interface SourceFacts {
-  /** Users with a complete copy; null if the trackers did not say. */
+  /** Users with a complete copy; null if the trackers did not respond. */
   readonly holders: readonly RemoteHolderRow[] | null;
   /** Users that the trackers list as sources, and those of them that are banned. */
   readonly sources: readonly string[];

@@ -30,7 +30,7 @@ export interface AnnouncerParts {
   readonly lostVersions?: Pick<LostVersions, 'publish'>;
 }
 
-/** Announces until everything is known or `signal` aborts. */
+/** Announces shares until the trackers know all of them, or `signal` aborts. */
 export async function announceShares(
   parts: AnnouncerParts,
   session: StoredSession,
@@ -51,12 +51,15 @@ export async function announceShares(
   }
 }
 
-/** Shares that the trackers do not know under the current session; some may be on a disk that is not mounted yet. */
+/**
+ * Returns the shares that the trackers do not know under the current session. Some may be on a disk that is not mounted
+ * yet.
+ */
 function unannounced(shares: Shares): ShareRecord[] {
   return shares.records().filter((record) => record.announced !== shares.session?.token);
 }
 
-/** Shares that the trackers know under the current session. */
+/** Returns the shares that the trackers know under the current session. */
 function announcedOf(shares: Shares): ShareRecord[] {
   return shares.records().filter((record) => record.announced === shares.session?.token);
 }
@@ -140,7 +143,10 @@ function isContent({ size, sha1 }: Manifest, listed: Listed): boolean {
   return size === listed.size && Buffer.compare(sha1, listed.sha1) === 0;
 }
 
-/** @returns whether the share needs no further announcement. */
+/**
+ * Announces one share, or drops it if its file or group is gone.
+ * @returns whether the share needs no further announcement.
+ */
 async function announce(
   { client, shares, log }: AnnouncerParts,
   session: StoredSession,

@@ -9,7 +9,7 @@ import { runTreeJob, STATS_LENGTH } from '../../storage/disk/tree/tree-thread.ts
 /** For fewer files in one directory, a worker job is not worth its cost. */
 const WORTHWHILE_MIN = 50;
 
-/** @returns the shares that are certainly unchanged. The others must be checked one by one. */
+/** Returns the shares that are certainly unchanged. The others must be checked one by one. */
 export async function statUnchanged(records: readonly ShareRecord[]): Promise<ReadonlySet<ShareRecord>> {
   const intact = new Set<ShareRecord>();
   const files = records.filter(({ tree }) => !tree);

@@ -21,7 +21,7 @@ interface Wait {
 }
 
 /**
- * Counts again whenever the trackers report a new source.
+ * Waits until enough other computers have a content, counting again whenever the trackers report a new source.
  * @returns the holders. With `copies` null, it also returns at the deadline.
  * @throws MtError TIMEOUT if there are too few by then, though the share stays; or the error of the tracker call.
  */
@@ -87,7 +87,7 @@ function tooFew({ groupId, fileName }: FileRef, have: number, wanted: number): M
   );
 }
 
-/** Caches the trackers' last answer about files that exist only on this computer. */
+/** Caches the trackers' last count of files that exist only on this computer. */
 export class OnlyHere {
   readonly #client: Pick<TrackerClient, 'read'>;
   #last: { readonly userId: string; readonly count: number } | null = null;
@@ -97,7 +97,8 @@ export class OnlyHere {
   }
 
   /**
-   * @param shares the number of shares. Without an answer from the trackers, all count as only here.
+   * Reads the overview from the trackers, or falls back to the cached count.
+   * @param shares the number of shares. Without any response from the trackers, all count as only here.
    * @param settings null if no tracker is connected.
    */
   async ask(userId: string | null, shares: number, settings: CallSettings | null): Promise<Overview> {

@@ -33,8 +33,8 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
 }
 
 /**
- * Whether a directory is missing or empty, as an unmounted mount point is. It reads only one entry, since there may be
- * 100,000.
+ * Reports whether a directory is missing or empty, as an unmounted mount point is. It reads only one entry, since there
+ * may be 100,000.
  */
 async function isEmpty(path: string): Promise<boolean> {
   await using directory = closing(await opendir(path).catch(() => null));

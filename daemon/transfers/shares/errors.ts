@@ -15,7 +15,7 @@ export function notSharedHere({ groupId, fileName }: FileRef): MtError {
   );
 }
 
-/** The error for a share that ended locally while the trackers could not be told. */
+/** Returns the error for a share that was stopped locally while the trackers could not be notified. */
 export function unreportedStopError(caught: unknown): MtError {
   const error = toMtError(caught);
   return new MtError(
@@ -25,7 +25,7 @@ export function unreportedStopError(caught: unknown): MtError {
   );
 }
 
-/** The warning for a finished download that the trackers did not record. @param isShare it will be retried. */
+/** Returns the warning for a finished download that the trackers did not record. @param isShare it will be retried. */
 export function lateWarning(isShare: boolean, caught: unknown): string {
   const why = caught instanceof MtError ? caught.message : 'the trackers did not answer';
   return isShare

@@ -46,7 +46,7 @@ export class ShareFiles {
     return found === 'intact' ? null : found;
   }
 
-  /** The result of the last check. */
+  /** Returns the result of the last check. */
   problemOf(record: ShareRecord): Problem | null {
     // A fast path: this is called for 100,000 shares at once, and there is rarely a problem.
     if (this.#problems.size === 0) return null;
@@ -64,7 +64,7 @@ export class ShareFiles {
     else if (!this.#goneAtMs.has(key)) this.#goneAtMs.set(key, performance.now());
   }
 
-  /** Whether any of it may be served now. */
+  /** Reports whether any of it may be served now. */
   isServable(record: ShareRecord): boolean {
     if (this.#problems.size + this.#held.size === 0) return true;
     const key = userFileKey(record.userId, record);
@@ -114,19 +114,19 @@ export class ShareFiles {
     });
   }
 
-  /** Damaged pieces; null: none. */
+  /** Returns a share's corrupt pieces, or null if there are none. */
   corruptPiecesOf(record: ShareRecord): Bitfield | null {
     return record.corrupt && Bitfield.fromBytes(record.corrupt, this.pieceCount(record));
   }
 
-  /** How many pieces this daemon can serve; null if all. */
+  /** Returns how many pieces this daemon can serve; null if all. */
   missingPiecesOf(record: ShareRecord): number | null {
     if (this.#problems.has(userFileKey(record.userId, record))) return 0;
     const corrupt = this.corruptPiecesOf(record);
     return corrupt && corrupt.count > 0 ? corrupt.size - corrupt.count : null;
   }
 
-  /** The shares that cannot be served whole, up to the limit of one heartbeat. */
+  /** Returns the shares that cannot be served whole, up to the limit of one heartbeat. */
   shortfalls(records: readonly ShareRecord[]): { group_id: string; file_name: string; pieces: number }[] {
     const rows = [];
     // Nearly all of up to 100,000 shares are intact, so filter by name first. A name contains no slash.
@@ -142,7 +142,7 @@ export class ShareFiles {
     return rows;
   }
 
-  /** The row of show_shares. `usual` is its state when the file is intact. */
+  /** Returns the row of show_shares. `usual` is its state when the file is intact. */
   row(record: ShareRecord, usual: ShareRow['state']): ShareRow {
     const { groupId: group_id, fileName: file_name, path } = record;
     const problem = this.problemOf(record);

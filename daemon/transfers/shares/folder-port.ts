@@ -3,15 +3,15 @@
 import type { FileRef } from '../../../codec/ids.ts';
 
 export interface FolderPort {
-  /** Whether a folder of the group syncs this absolute path. */
+  /** Reports whether a folder of the group syncs this absolute path. */
   owns(groupId: string, path: string): boolean;
-  /** Whether a folder of the group has this content, under any name. */
+  /** Reports whether a folder of the group has this content, under any name. */
   holds(groupId: string, manifestHash: Uint8Array): boolean;
-  /** Whether a folder has an unchanged version of this file. */
+  /** Reports whether a folder has an unchanged version of this file. */
   has(file: FileRef): boolean;
-  /** A share is served from this path now. If the path is in a folder, that folder takes it over. */
+  /** Called when a share is served from this path. If the path is in a folder, that folder takes the share over. */
   onShared(groupId: string, path: string): void;
-  /** The registry has lost a content, which the trackers may count under a name that a folder gave it. */
+  /** Called when the registry has lost a content, which the trackers may count under a name that a folder gave it. */
   onLost(groupId: string, manifestHash: Uint8Array): void;
 }
 

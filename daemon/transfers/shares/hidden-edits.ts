@@ -1,13 +1,14 @@
-// Tells an edit that kept size and mtime (`touch -r`, a tag editor) from corruption. A write always sets the ctime, and a failing disk never
-// does. A rename or chmod sets it too, so it only counts for content that is known to differ.
+// Distinguishes an edit that kept size and mtime (`touch -r`, a tag editor) from corruption. A write always sets the
+// ctime, and a failing disk never does. A rename or chmod sets it too, so it only counts for content that is known to
+// differ.
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ShareChange, ShareRecord } from '../../storage/database/share-store.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
 
 /**
- * Looks for a file of the share whose ctime is later than its mtime and than the last full comparison.
- * @param range the part of the content that is in doubt.
+ * Finds a file of the share whose ctime is later than its mtime and than the last full comparison.
+ * @param range the part of the content that differs.
  * @returns the change after which the share counts as edited, also after a restart; null if there is no such file.
  */
 export async function findHiddenEdit(

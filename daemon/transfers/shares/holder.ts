@@ -1,5 +1,5 @@
-// The share registry as a holder: single shares, finished downloads and earlier copies. It confirms nothing, because the user may delete
-// these files without telling the group.
+// The share registry as a holder: single shares, finished downloads and earlier copies. It confirms nothing, because
+// the user may delete these files without notice to the group.
 import type { Holder } from '../../storage/local-content/holder.ts';
 import type { Shares } from './registry.ts';
 

@@ -4,10 +4,10 @@ import type { ShareRecord } from '../../storage/database/share-store.ts';
 import { statUnchanged } from './bulk-stat.ts';
 import type { Shares } from './registry.ts';
 
-/** As in the periodic check, since other work waits for the same thread. */
+/** The number of shares per stat job. It is bounded because other work waits for the same thread. */
 const CHECKS_AT_ONCE = 500;
 
-/** Shares of the logged-in user, or of all who used this daemon. */
+/** Lists the shares of the logged-in user or, without a login, of all users of this daemon. */
 export async function listShares(shares: Shares): Promise<ShareRow[]> {
   const rows: ShareRow[] = [];
   const records = shares.session ? shares.records() : shares.everyRecord();

@@ -17,7 +17,10 @@ import { hasVersion } from '../../network/trackers/tracker-port.ts';
 import type { SettingsStore } from '../../storage/database/settings-store.ts';
 import type { Shares } from './registry.ts';
 
-/** Other members republish concurrently, and each of their versions may be newer than the last. */
+/**
+ * The number of attempts per file. Other members republish concurrently, and each of their versions may be newer than
+ * the last.
+ */
 const TRIES = 5;
 
 const AGAIN_MS = 1_000;
@@ -47,7 +50,10 @@ export class LostVersions {
     this.#clusterId = parts.settings.get('cluster_id');
   }
 
-  /** Resolves once the trackers have the versions, none is reachable, or `signal` aborts. Never rejects. */
+  /**
+   * Republishes the lost versions if the cluster id has changed. Resolves once the trackers have them, no tracker is
+   * reachable, or `signal` aborts. Never rejects.
+   */
   async publish(signal: AbortSignal): Promise<void> {
     const ended = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => ended.resolve(), { once: true });
@@ -104,12 +110,12 @@ export class LostVersions {
           );
       for (const file of others) await this.#release(file);
     } catch (error) {
-      // Trackers of release 0.1.0 cannot tell.
+      // Trackers of release 0.1.0 do not support these queries.
       if (!isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP', 'PROTOCOL_VERSION')) throw error;
     }
   }
 
-  /** Whether the trackers' newest version is older than the local one. */
+  /** Reports whether the trackers' newest version is older than the local one. */
   #isOlder(file: FileRef, { manifest_hash, published_at = Date.now() }: Listed): boolean {
     const { shares } = this.#parts;
     const record = shares.record(file);
@@ -118,15 +124,15 @@ export class LostVersions {
     return isEdited || shares.versions.find(file, manifest_hash) !== null;
   }
 
-  /** Whether the listed content differs from the one that was published from here. */
+  /** Reports whether the listed content differs from the one that was published from here. */
   #isOtherThan(file: FileRef, manifestHash: Uint8Array): boolean {
     const record = this.#parts.shares.record(file);
     return Boolean(record?.published && record.groupMadeAt) && !sameBytes(record!.manifestHash, manifestHash);
   }
 
   /**
-   * Another member may have republished an older version first. Content that the trackers never saw is not an earlier
-   * version of that, so it is released to its user.
+   * Stops sharing a content that the trackers never saw, and leaves the file to its user. Another member may have
+   * republished an older version first, and this content is not an earlier version of that.
    */
   async #release(file: FileRef): Promise<void> {
     const { client, shares, log } = this.#parts;
@@ -138,7 +144,10 @@ export class LostVersions {
     log.warn({ group: file.groupId, file: file.fileName }, 'the trackers had lost this version, and have another one');
   }
 
-  /** @returns false if another member's version is newer, or this user may not change the file. */
+  /**
+   * Republishes one file.
+   * @returns false if another member's version is newer, or this user may not change the file.
+   */
   async #publishOne(file: FileRef): Promise<boolean> {
     const { client, shares } = this.#parts;
     const ofFile = { group_id: file.groupId, file_name: file.fileName };
@@ -171,7 +180,7 @@ export class LostVersions {
     return found?.[0]?.at_path ?? false;
   }
 
-  /** Null: the group has no such file. */
+  /** Returns the group's current version of a file, or null if it has no such file. */
   async #ask({ groupId, fileName }: FileRef): Promise<Listed | null> {
     const located = this.#parts.client.read('locate_file', { group_id: groupId, file_name: fileName });
     return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;

@@ -39,7 +39,7 @@ export class ShareRecords {
     this.#lists.delete(userId);
   }
 
-  /** A snapshot: a later change creates a new list. */
+  /** Returns a user's shares as a snapshot: a later change creates a new list. */
   of(userId: string): readonly ShareRecord[] {
     const groups = this.#users.get(userId)?.values() ?? [];
     return getOrInsert(this.#lists, userId, () => [...groups].flatMap((files) => [...files.values()]));
@@ -56,7 +56,7 @@ export class ShareRecords {
 
 const damagedIn = new WeakMap<readonly ShareRecord[], readonly ShareRecord[]>();
 
-/** The shares with corrupt pieces. Cached, since the same 100,000 records are queried every few seconds. */
+/** Returns the shares with corrupt pieces. Cached, since the same 100,000 records are queried every few seconds. */
 export function damagedAmong(records: readonly ShareRecord[]): readonly ShareRecord[] {
   return getOrInsert(damagedIn, records, () => records.filter(({ corrupt }) => corrupt));
 }
@@ -69,17 +69,17 @@ export function newRecord(
   return { tree: null, ...rest, ...known, ...freshlyRead() };
 }
 
-/** The scrub state of a share that was just verified completely. */
+/** Returns the scrub state of a share that was just verified completely. */
 export function freshlyRead() {
   return { corrupt: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
 }
 
-/** The change to a share whose content is now at another path. */
+/** Returns the change to a share whose content is now at another path. */
 export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
   return { path, inode, sizeBytes, mtimeNs, tree, ...freshlyRead() };
 }
 
-/** Whether a downloaded version is kept as an earlier copy beside the share `known`. */
+/** Reports whether a downloaded version is kept as an earlier copy beside the share `known`. */
 export function isEarlierCopy(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
   const isOther = known !== null && !sameBytes(known.manifestHash, share.manifestHash);
   return standing?.isRemoved === true || (standing?.isEarlier === true && isOther);

@@ -56,7 +56,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#records = new ShareRecords(parts.store.all());
   }
 
-  /** The logged-in user's share of that name, unless its file is known to be missing or changed. */
+  /** Returns the logged-in user's share of that name, unless its file is known to be missing or changed. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null {
     const record = this.record(file);
     if (manifestHash && !(record && sameBytes(record.manifestHash, manifestHash))) {
@@ -71,7 +71,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return manifest && { ...record, manifest };
   }
 
-  /** The names in this group under which this daemon has, or had, that content. */
+  /** Returns the names in this group under which this daemon has, or had, that content. */
   namesOf(groupId: string, manifestHash: Uint8Array): string[] {
     const userId = this.session?.userId ?? '';
     // This runs for every file that a folder sends or fetches, and most groups with a folder have no single share.
@@ -79,7 +79,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.#parts.store.namesOf(userId, groupId, manifestHash);
   }
 
-  /** The group's directories among the shares and earlier copies. */
+  /** Returns the group's directories among the shares and earlier copies. */
   bundles(groupId: string): LocalVersion[] {
     const own = [...this.#records.bundles].filter(({ userId }) => userId === this.session?.userId);
     return [...own, ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
@@ -90,7 +90,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return [...(share?.path === path ? [share] : []), ...this.versions.at(file, path)];
   }
 
-  /** The logged-in user's share of that name, whatever the state of its file. */
+  /** Returns the logged-in user's share of that name, whatever the state of its file. */
   record(file: FileRef): ShareRecord | null {
     const user = this.session?.userId;
     return (user !== undefined && this.#records.get(user, file)) || null;
@@ -103,14 +103,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   reportChanged(file: FileRef, state: Problem, manifestHash?: Uint8Array): void {
     const record = this.record(file);
     const isCopy = manifestHash && !(record && sameBytes(record.manifestHash, manifestHash));
-    // The periodic check tells a deleted copy from an unmounted disk.
+    // The periodic check distinguishes a deleted copy from an unmounted disk.
     if (isCopy) this.versions.check(0).catch(() => {});
     if (isCopy || !record) return;
     this.files.setProblem(record, state);
     this.#parts.log.warn({ group: file.groupId, file: file.fileName, state }, 'a shared file is no longer served');
   }
 
-  /** Shares of the logged-in user. */
+  /** Returns the shares of the logged-in user. */
   records(): readonly ShareRecord[] {
     return this.session ? this.#records.of(this.session.userId) : [];
   }
@@ -153,8 +153,9 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /**
-   * For heartbeats: the shares and removed files that cannot be served completely, with their servable piece counts.
-   * A row names no version, so a file that is being replaced is left out: the trackers would apply the row to the new version.
+   * Returns, for heartbeats, the shares and removed files that cannot be served completely, with their servable piece
+   * counts. A row names no version, so a file that is being replaced is left out: the trackers would apply the row to
+   * the new version.
    */
   shortfalls(): ReturnType<ShareFiles['shortfalls']> {
     const isReported = (file: FileRef): boolean => !this.folders.has(file) && !this.versions.isReplacing(file);
@@ -163,7 +164,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       .slice(0, SHORTFALLS_MAX);
   }
 
-  /** The shares of all users of this daemon. */
+  /** Returns the shares of all users of this daemon. */
   everyRecord(): readonly ShareRecord[] {
     return this.#records.all();
   }
@@ -243,9 +244,9 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /**
-   * `mt stop_share`: ends the share at once and durably. The trackers are told as soon as they are reachable.
+   * Stops a share at once and durably (`mt stop_share`). The trackers are notified as soon as they are reachable.
    * @param wasInFolder a folder has just stopped sharing it.
-   * @throws MtError NO_SUCH_SHARE; or what keeps the trackers from hearing it within `timeoutMs`.
+   * @throws MtError NO_SUCH_SHARE; or why the trackers could not be notified within `timeoutMs`.
    */
   async stop(file: FileRef, timeoutMs?: number, wasInFolder = false): Promise<void> {
     this.#requireSession();
@@ -275,7 +276,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.folders.onLost(file.groupId, manifestHash);
   }
 
-  /** Whether the content is a share again, even if its disk is unmounted. */
+  /** Reports whether the content is a share again, even if its disk is unmounted. */
   isBack({ file, manifestHash }: Pick<OutboxRow, 'file' | 'manifestHash'>): boolean {
     const record = file && this.record(file);
     if (!file || !manifestHash) return record !== null;
@@ -296,14 +297,19 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#forget(record);
   }
 
-  /** The manifest of a share or an earlier copy; null if the registry no longer has that content under its name. */
+  /**
+   * Returns the manifest of a share or an earlier copy; null if the registry no longer has that content under its name.
+   */
   contentOf(single: ShareRecord | EarlierCopy): Uint8Array | null {
     const record = this.record(single);
     if (record && sameBytes(record.manifestHash, single.manifestHash)) return this.manifestOf(record);
     return this.versions.find(single, single.manifestHash)?.manifest ?? null;
   }
 
-  /** Forgets shares and earlier copies that a folder serves from now on. The trackers are not told, and uploads continue. */
+  /**
+   * Forgets shares and earlier copies that a folder serves from now on. The trackers are not notified, and uploads
+   * continue.
+   */
   handOver(singles: readonly (ShareRecord | EarlierCopy)[]): void {
     this.#parts.db.transaction(() => {
       for (const single of singles) {
@@ -317,7 +323,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     })();
   }
 
-  /** Called when the user has left the group. */
+  /** Forgets the shares and earlier copies of a group that the user has left. */
   dropGroup(groupId: string): void {
     withoutFsync(this.#parts.db, () => {
       for (const record of this.records()) if (record.groupId === groupId) this.release(record);
@@ -346,7 +352,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
-    // An answer about an earlier version needs no bookkeeping, whether or not the trackers still know it.
+    // A response about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
     const isUnheard = !isAwaited && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');

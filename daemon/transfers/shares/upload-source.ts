@@ -24,7 +24,7 @@ import { findChangedFile, readTreeIndex } from '../../storage/disk/tree/tree-ind
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
 
 export interface UploadSource {
-  /** Absolute, without symbolic links. */
+  /** Absolute, without symlinks. */
   readonly path: string;
   /** For a directory: its inode and the size of its content. */
   readonly identity: FileIdentity;
@@ -33,7 +33,7 @@ export interface UploadSource {
   /** The size of a directory's tree document. */
   readonly treeSize?: number;
   readonly content: HashSource;
-  /** @throws MtError INVALID_ARGUMENT */
+  /** Checks that the source has not changed since it was opened. @throws MtError INVALID_ARGUMENT */
   requireUnchanged(): Promise<void>;
   close(): Promise<void>;
 }

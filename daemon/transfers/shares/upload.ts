@@ -73,8 +73,10 @@ export class Uploads {
   }
 
   /**
-   * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a symlink in it, or changed meanwhile),
-   * INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER; or as the trackers cannot be asked.
+   * Hashes a file or directory and shares it, as a new file or a new version.
+   * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT (neither file nor directory, a symlink in it, or
+   * changed meanwhile), INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER;
+   * or the error of a tracker call.
    */
   async upload(request: UploadRequest): Promise<Uploaded> {
     if (!this.#shares.session) throw notLoggedIn();
@@ -82,7 +84,7 @@ export class Uploads {
     return this.#serialized({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
   }
 
-  /** The manifest that `upload` would publish. @throws MtError as `upload` for the path. */
+  /** Returns the manifest that `upload` would publish. @throws MtError as `upload` for the path. */
   async describe(request: UploadRequest): Promise<Manifest> {
     const source = await openUpload(request.path, request.signal);
     return await this.#hash(source, request, source.path).finally(() => source.close());
@@ -147,7 +149,7 @@ export class Uploads {
     return { fileName, manifest, newFile, version };
   }
 
-  /** The group's file of this name, or null. */
+  /** Returns the group's file of this name, or null. */
   async #askGroup({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
     const wait = request.timeoutMs === undefined ? {} : { timeoutMs: request.timeoutMs };
     const ofFile = { group_id: groupId, file_name: fileName };
@@ -159,7 +161,10 @@ export class Uploads {
     return groupMadeAt(this.#client, groupId, { ...(timeoutMs !== undefined && { timeoutMs }), signal });
   }
 
-  /** @param replaces the manifest hash of the version to replace; null for whichever is the newest. */
+  /**
+   * Publishes the share as a new version.
+   * @param replaces the manifest hash of the version to replace; null for whichever is the newest.
+   */
   async #replace(
     share: ServableShare,
     replaces: Uint8Array | null,
@@ -212,7 +217,7 @@ export class Uploads {
   }
 }
 
-/** Whether it is already shared from here and unchanged since. */
+/** Reports whether it is already shared from here and unchanged since. */
 function isSameSource(known: LocalVersion, { path, identity, tree }: UploadSource): boolean {
   if (known.path !== path || !sameFile(known, identity)) return false;
   return tree && known.tree ? sameBytes(known.tree, tree) : !tree && !known.tree;

@@ -17,7 +17,7 @@ export interface VersionsOwner {
   record(file: FileRef): ShareRecord | null;
   copyOf(file: FileRef): ServableShare | null;
   becomeVersion(share: ServableShare, session: string): void;
-  /** Tells the trackers that this content is no longer here. */
+  /** Notifies the trackers that this content is no longer here. */
   tellLost(file: FileRef, manifestHash: Uint8Array): void;
 }
 
@@ -34,9 +34,9 @@ export class ShareVersions {
   /** Copies that cannot be read now. */
   #unreadable: ReadonlySet<EarlierCopy> = new Set();
   #checking: Promise<EarlierCopy[]> | null = null;
-  /** The keys of contents that were published without an answer, and so may have become the newest version. */
+  /** The keys of contents that were published without a response, and so may have become the newest version. */
   readonly #publishing = new Set<string>();
-  /** The files whose new version waits for the trackers' answer. */
+  /** The files whose new version waits for the trackers' response. */
   readonly #replacing = new Set<string>();
   /** When versions were replaced from here, on the clock of performance.now(). */
   readonly #replacedAtMs = new Map<string, number>();
@@ -66,7 +66,7 @@ export class ShareVersions {
     else this.#newer.set(userFileKey(session.userId, file), version);
   }
 
-  /** The group's newest version, when the one that is shared from here is an earlier one. */
+  /** Returns the group's newest version, when the one that is shared from here is an earlier one. */
   newer(file: FileRef): number | null {
     if (this.#newer.size === 0) return null;
     const user = this.#owner.session?.userId;
@@ -80,7 +80,7 @@ export class ShareVersions {
     this.#replacedAtMs.set(copyKey(before.userId, before, before.manifestHash), nowMs);
   }
 
-  /** Whether a newer version was published from here while this one was still being fetched. */
+  /** Reports whether a newer version was published from here while this one was still being fetched. */
   isReplaced(share: ServableShare, seenAtMs = Number.POSITIVE_INFINITY): boolean {
     const user = this.#owner.session?.userId;
     const atMs = user === undefined ? undefined : this.#replacedAtMs.get(copyKey(user, share, share.manifestHash));
@@ -133,7 +133,7 @@ export class ShareVersions {
   }
 
   /**
-   * Publishes a new version, recording the intent first. If the answer is lost or the daemon exits, a later listing
+   * Publishes a new version, recording the intent first. If the response is lost or the daemon exits, a later listing
    * shows whether it became the newest version (`note`).
    */
   async whilePublishing<T>(share: ServableShare, publish: () => Promise<T>): Promise<T> {
@@ -160,7 +160,7 @@ export class ShareVersions {
   }
 
   /**
-   * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are told.
+   * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are notified.
    * @param nowMs a lower bound on the current time, in Unix ms.
    * @returns the copies whose inode changed. Only their content can show whether they are the same.
    */
@@ -196,7 +196,7 @@ export class ShareVersions {
     return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
   }
 
-  /** For heartbeats: the removed files that this daemon cannot serve now. */
+  /** Returns, for heartbeats, the removed files that this daemon cannot serve now. */
   shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
     const copies = this.#own().filter((copy) => !this.#owner.record(copy));
@@ -211,17 +211,17 @@ export class ShareVersions {
     return this.#copies.size === 0;
   }
 
-  /** Groups of which there are copies. */
+  /** Returns the groups of the logged-in user's copies. */
   groups(): string[] {
     return this.#own().map(({ groupId }) => groupId);
   }
 
-  /** Copies in this group. */
+  /** Returns the logged-in user's copies in this group. */
   of(groupId: string): EarlierCopy[] {
     return this.#own().filter((copy) => copy.groupId === groupId);
   }
 
-  /** The versions of this file that were recorded at this path. */
+  /** Returns the versions of this file that were recorded at this path. */
   at(file: FileRef, path: string): ServableShare[] {
     const copies = this.#own().filter((copy) => copy.path === path && userFileKey('', copy) === userFileKey('', file));
     return copies.flatMap((copy) => this.find(copy, copy.manifestHash) ?? []);
@@ -246,7 +246,7 @@ export class ShareVersions {
     this.#delete(this.#record(file, manifestHash));
   }
 
-  /** Called when the user has left the group. */
+  /** Forgets the copies of a group that the user has left. */
   dropGroup(groupId: string): void {
     for (const copy of this.#own()) if (copy.groupId === groupId) this.#delete(copy);
   }

@@ -75,7 +75,7 @@ export class Revocations {
     return this.#epochs.get(groupId)?.epoch ?? null;
   }
 
-  /** Whether this bearer's ticket, of this epoch and issued at `madeAtMs` (Unix ms), is revoked. */
+  /** Reports whether this bearer's ticket, of this epoch and issued at `madeAtMs` (Unix ms), is revoked. */
   isRevoked(bearer: Bearer, ticket: { epoch: number; madeAtMs: number }): boolean {
     const { userId, fingerprint, groupId } = bearer;
     for (const daemon of [null, fingerprint]) {
@@ -88,7 +88,7 @@ export class Revocations {
     return false;
   }
 
-  /** Whether the epoch is outdated and its grace period is over. */
+  /** Reports whether the epoch is outdated and its grace period is over. */
   isOutdated(groupId: string, epoch: number, nowMs: number): boolean {
     const known = this.#epochs.get(groupId);
     return known !== undefined && epoch < known.epoch && nowMs - known.sinceMs > RENEWAL_MS_MAX;

@@ -65,7 +65,7 @@ export class TicketCheck {
     );
   }
 
-  /** Validates a renewed ticket, and closes the link if it is invalid. */
+  /** Validates a renewed ticket, and closes the connection if it is invalid. */
   renew(link: PeerLink, bytes: Uint8Array, expected: Omit<Expected, 'fingerprint'>): void {
     try {
       this.extend(link, this.read(bytes, { ...expected, fingerprint: link.fingerprint }));
@@ -74,7 +74,7 @@ export class TicketCheck {
     }
   }
 
-  /** Closes the link if its latest ticket is no longer valid. */
+  /** Closes the connection if its latest ticket is no longer valid. */
   watch(link: PeerLink, groupId: string): void {
     const { ticket } = link;
     if (!ticket) return;

@@ -28,7 +28,7 @@ export function peerTlsOptions(identity: { readonly keyPem: string; readonly cer
   };
 }
 
-/** The fingerprint of the peer's authenticated key, or null if it presented no certificate. */
+/** Returns the fingerprint of the peer's authenticated key, or null if it presented no certificate. */
 export function fingerprintOfPeer(socket: TLSSocket): string | null {
   const certificate = socket.getPeerX509Certificate();
   return certificate ? fingerprintOf(certificate.publicKey) : null;

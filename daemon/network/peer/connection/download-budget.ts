@@ -1,4 +1,4 @@
-// Applies the download rate limit. A link is not read again until its last bytes are charged to its download, so
+// Applies the download rate limit. A connection is not read again until its last bytes are charged to its download, so
 // downloads share the limit equally, however many sources each has.
 import type { Limiter } from '../../flow/limiter.ts';
 import type { PeerLink } from './peer-link.ts';

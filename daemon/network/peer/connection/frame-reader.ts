@@ -28,12 +28,13 @@ export interface BlockHeader {
 }
 
 export interface FrameReaderHandlers {
-  /** The maximum payload of this frame type in the current state; undefined if the type is unexpected. */
+  /** Returns the maximum payload of this frame type in the current state; undefined if the type is unexpected. */
   payloadMax(type: string): number | undefined;
   /** Handles any frame but a block. `payload` is only valid during the call. */
   onFrame(type: string, payload: Buffer): void;
   /**
-   * The payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is called.
+   * Returns the payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is
+   * called.
    */
   onBlock(header: BlockHeader): Buffer | null | 'wait';
   /** Called when a block's content is complete. @param kept it was written to the supplied buffer. */
@@ -76,7 +77,7 @@ export class FrameReader {
     return this.#block;
   }
 
-  /** The buffer for the socket's next read. */
+  /** Returns the buffer for the socket's next read. */
   buffer(): Buffer {
     this.#given = this.#next();
     this.#isGivenAside = this.#isWaiting;
@@ -99,7 +100,7 @@ export class FrameReader {
   /**
    * Consumes `count` bytes that were written to the last result of `buffer()`.
    * @returns how many of them were content.
-   * @throws MtError PROTOCOL or TOO_LARGE; the link must then be closed.
+   * @throws MtError PROTOCOL or TOO_LARGE; the connection must then be closed.
    */
   taken(count: number): number {
     assert(count <= this.#given.length);
@@ -140,7 +141,7 @@ export class FrameReader {
 
   /**
    * Discards the rest of the current block. The socket may still write once to the old buffer.
-   * @param released called once it no longer can: at once, with the next bytes, or when the link ends.
+   * @param released called once it no longer can: at once, with the next bytes, or when the connection ends.
    */
   drop(released: () => void): void {
     const isGiven = this.#body !== null && this.#given.buffer === this.#body.buffer;

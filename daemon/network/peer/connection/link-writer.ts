@@ -51,7 +51,7 @@ export class LinkWriter {
     this.flush();
   }
 
-  /** Whether the peer has stopped reading the content that it requested. */
+  /** Reports whether the peer has stopped reading the content that it requested. */
   isStuck(nowMs: number): boolean {
     return this.unsentBlocks > 0 && nowMs - this.#takenAtMs > STUCK_MS_MAX;
   }

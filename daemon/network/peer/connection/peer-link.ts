@@ -47,10 +47,10 @@ const FIRST_ECHOES = 3;
  * to overtake the rest.
  */
 export const UNSENT_BLOCKS_MAX = 2;
-/** How long a closing link stays open to deliver its error. */
+/** How long a closing connection stays open to deliver its error. */
 const LINGER_MS = 1_000;
 
-/** The link's callbacks. Content events occur on download links only. */
+/** The connection's callbacks. Content events occur on download connections only. */
 export interface LinkOwner {
   onMessage?(link: PeerLink, message: PieceMessage): void;
   onBlock?(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
@@ -78,7 +78,7 @@ export interface LinkOptions {
   readonly userId: string;
   /** null: not measured yet. */
   readonly rttMs: number | null;
-  /** The reader of a download link. */
+  /** The reader of a download connection. */
   readonly input: LinkReader | null;
   /** The connection goes through a relay. */
   readonly isRelayed?: boolean;
@@ -109,7 +109,7 @@ export class PeerLink {
   owner: LinkOwner | null = null;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
-  /** For an upload link: the expiry (Unix ms) and group epoch of the dialler's ticket. */
+  /** For an upload connection: the expiry (Unix ms) and group epoch of the dialler's ticket. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
   readonly #main: LinkWriter;
@@ -215,7 +215,7 @@ export class PeerLink {
       case 'got':
         return this.#say('got', [message.piece, message.count]);
       case 'load':
-        // Earlier releases would close the link.
+        // Earlier releases would close the connection.
         if (this.welcome.load) this.#say('load', [message.isCpuBound]);
         return;
       case 'alive':
@@ -269,7 +269,7 @@ export class PeerLink {
 
   /**
    * Sends content (a block frame, or the rest of one) after the pending control frames.
-   * @param done called when the kernel has accepted the bytes or the link has ended. The buffer is then free.
+   * @param done called when the kernel has accepted the bytes or the connection has ended. The buffer is then free.
    * @param piece the piece that the peer will acknowledge, or null if it will not.
    * @param isRest it continues the block that was sent last.
    */
@@ -294,7 +294,7 @@ export class PeerLink {
     this.#heardAtMs = performance.now();
   }
 
-  /** Closes the link, and sends the reason if it is a refusal. Idempotent. */
+  /** Closes the connection, and sends the reason if it is a refusal. Idempotent. */
   close(error: MtError = new MtError('CLOSED', 'The link was closed')): void {
     if (this.#over) return;
     if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED'))
@@ -309,7 +309,7 @@ export class PeerLink {
     this.owner?.onClose(this, error);
   }
 
-  /** Closes the link after a framing or socket error. */
+  /** Closes the connection after a framing or socket error. */
   fail(error: unknown): void {
     this.close(
       isMtError(error) ? error : new MtError('CLOSED', 'The link ended', undefined, { cause: toMtError(error) }),

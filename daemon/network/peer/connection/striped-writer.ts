@@ -98,7 +98,7 @@ export class StripedWriter {
   }
 }
 
-/** The relative wait for the next block on this lane. */
+/** Returns the relative wait for the next block on this lane. */
 function callOptions({ bytesUnderWay, bytesArrived }: Lane): number {
   return (bytesUnderWay + BLOCK_SIZE) / (bytesArrived + ARRIVED_BYTES_MIN);
 }

@@ -75,7 +75,7 @@ export class LocalAddresses {
     return host !== undefined && !isWildcard(host) && isIP(host) !== 0 && !this.has(plainHost(host));
   }
 
-  /** Whether the machine has this address now. */
+  /** Reports whether the machine has this address now. */
   has(host: string): boolean {
     return isLoopback(host) || this.#hosts.includes(host);
   }
@@ -136,7 +136,7 @@ export class LocalAddresses {
     return [first, atRouter, ...rest.filter((address) => !isSame(address, atRouter))];
   }
 
-  /** The address to report before any is known. */
+  /** Returns the address to report before any is known. */
   #fallback(): Address {
     const { announce, listen, listenPort } = this.#options;
     if (announce) return announce;

@@ -103,7 +103,7 @@ export class ReversalRequester {
     };
   }
 
-  /** Whether this peer has just needed the relay. */
+  /** Reports whether this peer has just needed the relay. */
   wasRelayed(fingerprint: string): boolean {
     return this.#headStarts.msFor(fingerprint, performance.now()) === 0;
   }

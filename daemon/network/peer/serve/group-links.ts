@@ -1,5 +1,5 @@
-// Links over which a peer fetches small files of a group in batches (batch-sender.ts). They belong to no particular file, so they stay open
-// while the group's files change.
+// Connections over which a peer fetches small files of a group in batches (batch-sender.ts). They belong to no
+// particular file, so they stay open while the group's files change.
 
 import type { Grant } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
@@ -32,7 +32,7 @@ export class GroupLinks implements LinkOwner {
     this.#parts = parts;
   }
 
-  /** Adopts a link. Must be called synchronously after its handshake. */
+  /** Adopts a connection. Must be called synchronously after its handshake. */
   add(link: PeerLink, groupId: string): void {
     link.owner = this;
     this.#links.set(link, { groupId, batches: new BatchSender(link, this.#parts.resources) });

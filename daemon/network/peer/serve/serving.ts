@@ -1,6 +1,6 @@
-// Admission and lifetime of uploads. It authorises new links, opens their swarms, and closes links when a ticket
-// expires, a user is removed or a file changes. A running download serves from its own swarm; a share gets one on
-// demand.
+// Admission and lifetime of uploads. It authorises new connections, opens their swarms, and closes connections when a
+// ticket expires, a user is removed or a file changes. A running download serves from its own swarm; a share gets one
+// on demand.
 
 import type { Logger } from 'pino';
 import type { Ticket } from '../../../../codec/auth/ticket.ts';
@@ -117,7 +117,7 @@ export class Serving implements Gate {
     if (!isForProof && !this.has(file, ticket.manifest_hash)) throw notShared();
   }
 
-  /** Whether all or a part of that content can be served. */
+  /** Reports whether all or a part of that content can be served. */
   has(file: FileRef, manifestHash: Uint8Array): boolean {
     return this.#find(file, manifestHash) !== undefined || this.#ports.copies.has({ ...file, manifestHash }, 'peer');
   }
@@ -141,12 +141,12 @@ export class Serving implements Gate {
     if (served) this.#delete(served);
   }
 
-  /** Validates a renewed ticket, and closes the link if it is invalid. */
+  /** Validates a renewed ticket, and closes the connection if it is invalid. */
   renewTicket(file: FileRef, manifestHash: Uint8Array, link: PeerLink, bytes: Uint8Array): void {
     this.#tickets.renew(link, bytes, { ...file, manifestHash });
   }
 
-  /** Closes the links of these users or daemons in all swarms, and refuses them from now on. */
+  /** Closes the connections of these users or daemons in all swarms, and refuses them from now on. */
   revoke(revocation: Revocation): void {
     this.#tickets.revoke(revocation);
     const isMeant = ({ userId, fingerprint }: PeerLink, groupId: string) =>
@@ -310,7 +310,7 @@ export class Serving implements Gate {
   }
 }
 
-/** The bitfield of all pieces except the corrupt ones. */
+/** Returns the bitfield of all pieces except the corrupt ones. */
 function servablePieces(pieceCount: number, corrupt: Uint8Array | null | undefined): Uint8Array {
   const damaged = corrupt && Bitfield.fromBytes(corrupt, pieceCount);
   const have = Bitfield.full(pieceCount);

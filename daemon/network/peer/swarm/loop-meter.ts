@@ -7,7 +7,7 @@ export class LoopMeter {
   #last = performance.eventLoopUtilization();
   #sampledAtMs = performance.now();
 
-  /** The utilisation since the last sample, from 0 to 1; null if that was too recent. */
+  /** Returns the utilisation since the last sample, from 0 to 1; null if that was too recent. */
   sample(nowMs: number): number | null {
     if (nowMs - this.#sampledAtMs < SAMPLE_MS_MIN) return null;
     const before = this.#last;

@@ -1,4 +1,4 @@
-// A peer in a swarm, with at most one link in each direction.
+// A peer in a swarm, with at most one connection in each direction.
 import type { NeighbourId } from '../../../pieces/types.ts';
 import type { PeerLink } from '../connection/peer-link.ts';
 

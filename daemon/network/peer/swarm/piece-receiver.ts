@@ -111,7 +111,7 @@ export class PieceReceiver {
     this.#give(unused);
   }
 
-  /** Whether content of this link waits for memory. */
+  /** Reports whether content of this connection waits for memory. */
   isWaiting(link: PeerLink): boolean {
     return [...this.#wakes.keys()].some((linkReader) => linkReader.link === link);
   }
@@ -176,7 +176,7 @@ export class PieceReceiver {
     }
   }
 
-  /** Releases all slots. Every link must be closed. */
+  /** Releases all slots. Every connection must be closed. */
   close(): void {
     for (const piece of [...this.#slots.keys()]) this.discard(piece);
   }
@@ -271,7 +271,7 @@ export class PieceReceiver {
     if (!slot || !this.#pins.has(slot)) return slot;
     const copy = this.#options.pool.take(slot.size);
     if (!copy) {
-      // Rare (an endgame with all memory in use): closing the late sources' links releases their buffers.
+      // Rare (an endgame with all memory in use): closing the late sources' connections releases their buffers.
       for (const { link } of [...this.#incoming.values()]) link.close();
       return slot;
     }

@@ -1,5 +1,5 @@
-// The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds link, disk
-// and timer events to the policy, and performs its actions. One swarm both serves and downloads.
+// The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds connection,
+// disk and timer events to the policy, and performs its actions. One swarm both serves and downloads.
 import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../../codec/errors.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
@@ -25,7 +25,7 @@ import { UploadRunner } from './upload-runner.ts';
 const ALIVE_REPORT_MS = 100;
 /** How often a busy uploader's measured rate is reported to the policy. */
 const RATE_REPORT_MS = 500;
-/** How often paused links are reported to the policy: half of the interval that it requires. */
+/** How often paused connections are reported to the policy: half of the interval that it requires. */
 const HELD_REPORT_MS = 500;
 /**
  * The number of departed neighbours that are remembered. Hashing takes milliseconds, so only recent ones can be blamed.
@@ -141,7 +141,7 @@ export class Swarm implements LinkOwner {
     return [...this.links('download'), ...this.links('upload')].length;
   }
 
-  /** The number of peers that sent content in the last `withinMs`. */
+  /** Returns the number of peers that sent content in the last `withinMs`. */
   sourcesWithin(withinMs: number): number {
     const sinceMs = performance.now() - withinMs;
     return [...this.#neighbours.values()].filter(({ contentAtMs }) => contentAtMs >= sinceMs).length;
@@ -158,12 +158,12 @@ export class Swarm implements LinkOwner {
     return this.#banned.has(fingerprint);
   }
 
-  /** Adopts a link. Must be called synchronously after its handshake. @param have the peer's bitfield. */
+  /** Adopts a connection. Must be called synchronously after its handshake. @param have the peer's bitfield. */
   addLink(link: PeerLink, have?: Uint8Array): void {
     link.owner = this;
     if (this.#isClosed || this.#banned.has(link.fingerprint)) return link.close();
     let neighbour = this.#byKey.get(link.neighbourKey);
-    // A second link in the same direction means that the peer lost the first one before we noticed.
+    // A second connection in the same direction means that the peer lost the first one before we noticed.
     neighbour?.[link.role]?.close();
     neighbour = this.#byKey.get(link.neighbourKey);
     if (!neighbour) {
@@ -268,7 +268,7 @@ export class Swarm implements LinkOwner {
     if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost?.(link, error);
   }
 
-  /** Closes every link. The file stays open for its owner. */
+  /** Closes every connection. The file stays open for its owner. */
   close(error?: MtError): void {
     if (this.#isClosed) return;
     for (const role of ['download', 'upload'] as const) for (const link of [...this.links(role)]) link.close(error);

@@ -260,7 +260,7 @@ export class UploadRunner {
   }
 }
 
-/** The bytes of one of the job's pieces, in the order of sending. */
+/** Returns the bytes of one of the job's pieces, in the order of sending. */
 function rangesOf({ ranges, reverse, count }: UploadJob, piece: number, pieceSize: number): Range[] {
   if (count !== undefined) return [{ piece, offset: 0, end: pieceSize }];
   const blocks = ranges.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));

@@ -6,7 +6,7 @@ import { decodeTree } from '../../../../codec/content/tree.ts';
 import { SYSTEM_FILES } from './system-files.ts';
 import type { TreeIndex } from './tree-index.ts';
 
-/** The first entry below `root` that is not in the index; null if there is none. */
+/** Returns the first entry below `root` that is not in the index; null if there is none. */
 export async function findAdded(root: string, { document }: TreeIndex): Promise<string | null> {
   const known = new Set(decodeTree(document).entries.map(({ path }) => path));
   let parent = root;

@@ -30,7 +30,7 @@ export async function likelyTree(root: string, { document, files }: TreeIndex): 
   return { tree: encodeTreeIndex(document, found), others };
 }
 
-/** The pieces that hold any of these files, in order. */
+/** Returns the pieces that hold any of these files, in order. */
 export function piecesOf(files: readonly IndexedFile[], pieceSize: number): number[] {
   const pieces = new Set<number>();
   for (const { position, sizeBytes } of files) {

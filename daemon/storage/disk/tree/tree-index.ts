@@ -94,7 +94,7 @@ export function withIdentity(bytes: Uint8Array, number: number, { inode, mtimeNs
   return next;
 }
 
-/** The index of the last file that begins at or before `position`. `files` must be sorted by position. */
+/** Returns the index of the last file that begins at or before `position`. `files` must be sorted by position. */
 export function fileAt(files: readonly { readonly position: number }[], position: number): number {
   let low = 0;
   let high = files.length;

@@ -72,7 +72,7 @@ export class TreeSource {
     await Promise.all([...this.#open.keys()].map((number) => this.#shut(number)));
   }
 
-  /** The ranges to read from this file and the following ones, up to the first large file. */
+  /** Returns the ranges to read from this file and the following ones, up to the first large file. */
   #partsFrom(first: number, position: number, size: number): Part[] {
     const parts: Part[] = [];
     let left = size;

@@ -1,5 +1,5 @@
-// A connection to one peer that carries batches of one group (peer/serve/batch-sender.ts). It opens like any other link, with
-// the ticket of one file, and stays open between batches.
+// A connection to one peer that carries batches of one group (peer/serve/batch-sender.ts). It opens like any other,
+// with the ticket of one file, and stays open between batches.
 
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
@@ -14,16 +14,16 @@ import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';
 
 export const CHECK_MS = 250;
-/** How long a source may owe content, its connection attempt included. A connection through a relay takes about 2 s. */
+/** How long a source may stall, its connection attempt included. A connection through a relay takes about 2 s. */
 const STALL_MS_MAX = 10_000;
 /** Content extends the timeout at this rate, so a source cannot hold a batch with an occasional byte. */
 const BYTES_PER_MS_MIN = 0.4;
-/** A file that is being edited is saved about once a minute. */
+/** How long an idle connection stays open. A file that is being edited is saved about once a minute. */
 const IDLE_MS = 90_000;
-/** Files tried for a ticket that opens the link: the first may have been renamed just now. */
+/** Files tried for a ticket that opens the connection: the first may have been renamed just now. */
 const OPENERS_MAX = 3;
 
-/** What one source is asked for. */
+/** A batch request to one source. */
 export interface SourceRequest {
   readonly ticket: Uint8Array;
   readonly hashes: Uint8Array;
@@ -36,8 +36,8 @@ export interface SourceRequest {
 
 export interface LinkFailure {
   /**
-   * `older`: the peer's release has no batches. `unresponsive`: it cannot be reached, stalls or breaks the protocol. `interrupted`: an open
-   * link ended, so a new one with a new ticket may work.
+   * `older`: the peer's release has no batches. `unresponsive`: it cannot be reached, stalls or breaks the protocol.
+   * `interrupted`: an open connection ended, so a new one with a new ticket may work.
    */
   readonly kind: 'older' | 'unresponsive' | 'interrupted';
   readonly error: MtError;
@@ -46,7 +46,7 @@ export interface LinkFailure {
 type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 
 export class BatchLink implements LinkOwner {
-  /** null while it is usable. */
+  /** Why the connection closed; null while it is usable. */
   failure: LinkFailure | null = null;
   /**
    * Time spent waiting for content. It is counted in checks, so that a suspended process does not blame its sources.
@@ -77,7 +77,7 @@ export class BatchLink implements LinkOwner {
     return this.#link !== null && this.failure === null;
   }
 
-  /** Whether this daemon's own download limit throttles the link. */
+  /** Whether this daemon's own download limit throttles the connection. */
   get isLimited(): boolean {
     return this.#link?.isPaused === true;
   }
@@ -102,10 +102,10 @@ export class BatchLink implements LinkOwner {
     this.#sendQueued();
   }
 
-  /** To be called every CHECK_MS. */
+  /** Advances the stall and idle timeouts. Must be called every CHECK_MS. */
   check(): void {
     const isOwing = this.#link === null || this.#sent.size > 0;
-    // A relayed link ages while it is used too, so that the next one tries a direct connection.
+    // A relayed connection ages while it is used too, so that its successor tries a direct route.
     this.#idleMs = isOwing && !this.#link?.isRelayed ? 0 : this.#idleMs + CHECK_MS;
     if (this.isLimited) this.owedMs = 0;
     else if (isOwing) this.owedMs += CHECK_MS;
@@ -170,7 +170,7 @@ export class BatchLink implements LinkOwner {
     return this.#block.subarray(0, size);
   }
 
-  /** @throws MtError PROTOCOL, which ends the link. */
+  /** Parses a block into its request's records. @throws MtError PROTOCOL, which closes the connection. */
   onBlockEnd(_link: PeerLink, { piece, size }: BlockHeader, kept: boolean): void {
     const request = this.#sent.get(piece);
     if (!request || !kept) return;

@@ -1,4 +1,4 @@
-// The pool of batch links, one per group and peer, with a backoff for peers that failed.
+// The pool of batch connections, one per group and peer, with a backoff for peers that failed.
 import { isDeepStrictEqual } from 'node:util';
 import type { MtError } from '../../../../codec/errors.ts';
 import { addressesOf, type PeerInfo } from '../../../../codec/tracker/reach.ts';
@@ -11,7 +11,7 @@ const OLDER_MS = 60_000;
 interface Entry {
   readonly link: BatchLink;
   readonly peer: PeerInfo;
-  /** On the clock of performance.now(); null until the link's failure was seen. */
+  /** On the clock of performance.now(); null until the connection's failure was seen. */
   retryAtMs: number | null;
 }
 
@@ -25,13 +25,15 @@ export class BatchLinks {
     this.#context = context;
   }
 
-  /** The link that is open or being dialled. */
+  /** Returns the connection that is open or being dialled. */
   find(groupId: string, peer: PeerInfo): BatchLink | null {
     const link = this.#entries.get(keyOf(groupId, peer))?.link;
     return link && !link.failure ? link : null;
   }
 
-  /** Why the peer is not dialled now; null if it may be. A new address ends the pause. */
+  /**
+   * Returns the failure for which the peer is in backoff, or null if it may be dialled. A new address ends the backoff.
+   */
   recentFailure(groupId: string, peer: PeerInfo): LinkFailure | null {
     const entry = this.#entries.get(keyOf(groupId, peer));
     if (!entry?.link.failure || isOver(entry)) return null;
@@ -62,7 +64,10 @@ export class BatchLinks {
   }
 }
 
-/** A peer is skipped for as long as its failure took. A refused connection fails at once, and so is retried at once. */
+/**
+ * Reports whether a peer's backoff is over. It lasts as long as the failure took, so a refused connection is retried at
+ * once.
+ */
 function isOver(entry: Entry): boolean {
   const { failure, owedMs } = entry.link;
   const pauseMs = { older: OLDER_MS, unresponsive: owedMs, interrupted: 0 }[failure!.kind];

@@ -30,7 +30,10 @@ export class BatchFetcher {
     this.#links = new BatchLinks(context);
   }
 
-  /** As FolderTransfers.fetchBatch. @throws MtError CANCELLED when aborted. `onContent` is never called after the end. */
+  /**
+   * Fetches a batch, and returns the errors by item index. `onContent` is never called after the promise settles.
+   * @throws MtError CANCELLED when aborted.
+   */
   async fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
     const stop = new AbortController();
     const { signal } = stop;
@@ -55,7 +58,7 @@ export class BatchFetcher {
     }
   }
 
-  /** Ends all batches with this error, and closes their links. */
+  /** Ends all batches with this error, and closes their connections. */
   stop(error: MtError): void {
     for (const running of this.#running) running.abort(error);
     this.#links.closeAll(error);
@@ -115,7 +118,10 @@ export class BatchFetcher {
     }).run();
   }
 
-  /** @returns null if the file was delivered. */
+  /**
+   * Fetches one item by a swarm download, from peers without batches.
+   * @returns the error, or null if the file was delivered.
+   */
   async #fetchFromOlder({ groupId, signal, onContent }: BatchRequest, item: BatchItem): Promise<MtError | null> {
     const file = await this.#staged.fetchToMemory({ ...item, groupId, signal }).catch((error: unknown) => {
       if (isMtError(error)) return error;

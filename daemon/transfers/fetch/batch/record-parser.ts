@@ -4,7 +4,7 @@ import { MtError } from '../../../../codec/errors.ts';
 import { RECORD_HEADER_SIZE, type RecordHeader, readRecordHeader } from '../../../../codec/tracker/batch.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
 
-/** Unverified. `bytes` is valid only during the call that delivers it. */
+/** A received file, not yet verified. `bytes` is valid only during the call that delivers it. */
 export interface ReceivedFile {
   readonly bytes: Buffer;
   readonly attributes: FileAttributes;
@@ -27,7 +27,7 @@ export class RecordParser {
     return this.#position === this.#sizes.length;
   }
 
-  /** @throws MtError PROTOCOL */
+  /** Parses the next block, and delivers the files that it completes. @throws MtError PROTOCOL */
   push(block: Buffer): void {
     for (let at = 0; at < block.length; ) at = this.#partial ? this.#continue(block, at) : this.#begin(block, at);
   }

@@ -1,5 +1,5 @@
-// Fetches items under one batch ticket. Each item goes to one source. It goes to the next one when that source lacks it, fails, or falls
-// behind; the first verified copy counts. No source is asked twice for the same item.
+// Fetches items under one batch ticket. Each item is requested from one source, and from the next when that source
+// lacks it, fails, or falls behind. The first verified copy counts. No item is requested twice from the same source.
 
 import { hasCause, withCause } from '../../../../codec/causes/causes.ts';
 import { unreached } from '../../../../codec/causes/unreached.ts';
@@ -30,7 +30,7 @@ export interface BatchItem extends WantedContent {
 export interface Missed {
   readonly item: BatchItem;
   readonly error: MtError;
-  /** `again`: a link was interrupted. `older`: a peer without batches has it. null: nothing else can be tried. */
+  /** `again`: a connection was interrupted. `older`: a peer without batches has it. null: nothing else can be tried. */
   readonly next: 'again' | 'older' | null;
 }
 
@@ -49,7 +49,7 @@ interface Wanted {
   /** Its position among the contents of the ticket. */
   readonly position: number;
   readonly pieceSize: number;
-  /** Not asked yet, the preferred one first. */
+  /** The sources not tried yet, the preferred source first. */
   sources: PeerInfo[];
   /** The number of pending requests that include it. */
   askedCount: number;
@@ -77,7 +77,7 @@ export class Round {
   readonly #ended = Promise.withResolvers<Missed[]>();
   #isOver = false;
 
-  /** @throws MtError PROTOCOL if the tracker's answer does not fit the items. */
+  /** @throws MtError PROTOCOL if the tracker's response does not fit the items. */
   constructor(options: RoundOptions) {
     this.#options = options;
     const { groupId, items, located, ownFingerprint } = options;
@@ -108,7 +108,10 @@ export class Round {
     this.#hashes = Buffer.concat(this.#wanted.map(({ item }) => item.manifestHash));
   }
 
-  /** @throws the signal's reason, or what `onContent` threw. */
+  /**
+   * Fetches the items, and returns those that did not arrive.
+   * @throws the signal's reason, or what `onContent` threw.
+   */
   async run(): Promise<Missed[]> {
     const { signal } = this.#options;
     signal.throwIfAborted();
@@ -141,8 +144,8 @@ export class Round {
   }
 
   /**
-   * Hedged requests: asks idle sources for everything that a silent source owes, and for the second half of what a slow
-   * one owes. Only half, because the bottleneck may be our own link.
+   * Sends hedged requests to idle sources: for all outstanding items of a silent source, and for the second half of a
+   * slow source's. Only half, because the bottleneck may be our own downlink.
    */
   #hedge(): void {
     this.#advance();
@@ -172,7 +175,7 @@ export class Round {
       if (!plans.has(peer)) {
         const link = links.find(groupId, peer);
         const isPrompt = link?.isConnected === true && link.owedMs < HEDGE_MS;
-        // Prefer a responsive link, then a new one, then a stalled one.
+        // Prefer a responsive connection, then a new one, then a stalled one.
         const loadBytes = (link?.pendingBytes ?? 0) + (isPrompt ? 0 : link?.owedMs ? 4 : 1) * SPLIT_BYTES;
         plans.set(peer, { wanted: [], loadBytes, failure: links.recentFailure(groupId, peer) });
       }

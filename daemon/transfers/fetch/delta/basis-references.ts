@@ -50,7 +50,7 @@ export class BasisReferences implements ReferencedContent {
     this.#disk = parts.disk;
   }
 
-  /** Returns null if a file of the basis is missing. */
+  /** Stats the basis's files, and returns an empty set of references; null if a file is missing. */
   static async of(
     old: Basis,
     parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
@@ -121,7 +121,10 @@ export class BasisReferences implements ReferencedContent {
     await this.#readRuns(this.#referenced.get(piece)!, into, position);
   }
 
-  /** @param willBeRemoved the final decision on whether the basis is removed. */
+  /**
+   * Exposes the basis as a source of identical files for unpacking.
+   * @param willBeRemoved the final decision on whether the basis is removed.
+   */
   asBasisFiles(willBeRemoved: boolean): BasisFiles {
     return {
       root: this.#root,
@@ -189,7 +192,7 @@ export class BasisReferences implements ReferencedContent {
     if (!isRead) throw new BasisChanged('An older copy was changed while it was read');
   }
 
-  /** The basis file of the same name, or the one that holds its first referenced bytes. */
+  /** Returns the basis file of the same name, or the one that holds its first referenced bytes. */
   #likelyMatch(path: string, position: number, size: number): IndexedFile | null {
     const same = this.#byPath.get(path);
     if (same?.sizeBytes === size) return same;
@@ -205,7 +208,7 @@ export class BasisReferences implements ReferencedContent {
     return null;
   }
 
-  /** Whether the basis file equals the new one. Referenced ranges are known to match; the rest is compared. */
+  /** Reports whether the basis file equals the new one. Referenced ranges are known to match; the rest is compared. */
   async #isIdentical(file: IndexedFile, position: number): Promise<boolean> {
     const shift = file.position - position;
     const { pieceSize } = this.#file.content.manifest;

@@ -11,7 +11,7 @@ import { readTreeIndex, type TreeIndex } from '../../../storage/disk/tree/tree-i
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';
 
 const SEARCH_BYTES = 1024 * 1024;
-/** Shifted data is usually near its old position. */
+/** The distance that is searched first. Shifted data is usually near its old position. */
 const NEAR_BYTES = 8 * SEARCH_BYTES;
 /** Above this size, searching the whole basis takes longer than fetching a piece. */
 const SEARCHED_BYTES_MAX = 2 * 1024 * SEARCH_BYTES;
@@ -32,7 +32,10 @@ export class Basis {
     this.sizeBytes = sizeBytes;
   }
 
-  /** null if there is nothing to read, or another file replaced it in a directory that other users can write. */
+  /**
+   * Opens a basis. Returns null if there is nothing to read, or another file replaced it in a directory that other
+   * users can write.
+   */
   static async open({ path, inode, tree }: BasisFile): Promise<Basis | null> {
     if (tree) {
       const directory = await DirectoryHandle.again({ path, inode }).catch(() => null);
@@ -62,7 +65,7 @@ export class Basis {
     return true;
   }
 
-  /** The position of these bytes, searched around `near` first; null if they are not found. */
+  /** Returns the position of these bytes, searched around `near` first; null if they are not found. */
   async find(bytes: Buffer, near: number, signal: AbortSignal): Promise<number | null> {
     const from = Math.max(0, near - NEAR_BYTES);
     const to = Math.min(this.sizeBytes, near + NEAR_BYTES);

@@ -1,5 +1,6 @@
-// Links for delta transfer: they request a piece's chunk signatures and then byte ranges of it (codec/content/chunk-signatures.ts). They
-// claim to have every piece, so peers offer nothing on them. After a timeout the download continues with whole pieces.
+// Connections for delta transfer: they request a piece's chunk signatures and then byte ranges of it
+// (codec/content/chunk-signatures.ts). They claim to have every piece, so peers offer nothing on them. After a timeout
+// the download continues with whole pieces.
 
 import type { Manifest } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
@@ -13,9 +14,9 @@ import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { FetchContext } from '../context.ts';
 import { Sources } from '../sources.ts';
 
-/** After this long without an answer, pieces are fetched whole. */
+/** After this long without a response, pieces are fetched whole. */
 const STALL_MS_MAX = 5_000;
-/** Slower answers time out too, so that a peer cannot stall the download with an occasional byte. */
+/** Slower responses time out too, so that a peer cannot stall the download with an occasional byte. */
 const BYTES_PER_MS_MIN = 8;
 const CHECK_INTERVAL_MS = 250;
 
@@ -83,7 +84,7 @@ export class DeltaLinks implements LinkOwner {
     return await new Promise((resolve) => this.#waiting.add(resolve));
   }
 
-  /** Requests a piece's chunk signatures; null if no peer answers. One request per piece at a time. */
+  /** Requests a piece's chunk signatures; null if no peer responds. One request per piece at a time. */
   async describe(piece: number): Promise<Uint8Array | null> {
     const link = this.#linkFor(piece);
     if (!link) return null;

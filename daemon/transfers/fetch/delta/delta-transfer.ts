@@ -33,7 +33,8 @@ type Opened = { readonly file: PieceFile; readonly verified: readonly number[] }
 export type Reused = { readonly bytesFetched: number; readonly references: BasisReferences | null };
 
 /**
- * Takes what the basis has. A copy may be corrupt without any sign, so pieces that are still missing are looked for in the content's other copies.
+ * Reuses the pieces that the basis has. A copy may be silently corrupt, so the content's other copies are searched for
+ * pieces that are still missing.
  * @param opened the download's file and its verified pieces.
  * @returns the bytes fetched from peers and, for a directory, the references into its basis.
  * @throws MtError DISK_FULL, PERMISSION
@@ -63,7 +64,7 @@ export async function reuseEarlier(
   return { ...reused, bytesFetched };
 }
 
-/** Only the first basis is referenced. The pieces of a later one are copied. */
+/** Reuses the pieces of one basis. Only the first basis is referenced; the pieces of later ones are copied. */
 async function reuseOne(
   context: OpenContext,
   request: SwarmRequest,
@@ -79,7 +80,7 @@ async function reuseOne(
   // Peers are dialled while the basis is searched.
   const links = new DeltaLinks(context, wanted, located);
   const giveUp = () => links.giveUp();
-  // What a damaged copy lacks may be in the next one, so it does not wait for a peer that nobody has listed.
+  // What a damaged copy lacks may be in the next copy, so do not wait for a peer if none is listed.
   const isAlone = located !== null && !hasPeers(located, context.ports.identity);
   if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
@@ -113,7 +114,7 @@ async function reuseOne(
   }
 }
 
-/** The best local copy of the wanted content itself. */
+/** Returns the best local copy of the wanted content itself. */
 export async function findSame({ copies }: PeerPorts, target: Target): Promise<BasisFile | null> {
   const { value: copy } = await copies.sources(target).next();
   return copy ? { ...copy, manifest: target.manifest } : null;

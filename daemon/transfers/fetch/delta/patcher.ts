@@ -59,13 +59,14 @@ export class Patcher {
     this.#parts = parts;
   }
 
-  /** Whether a peer supports delta transfer. */
+  /** Reports whether a peer supports delta transfer. */
   async isReady(): Promise<boolean> {
     const { links, file } = this.#parts;
     return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && (await links.isReady());
   }
 
   /**
+   * Rebuilds pieces from the basis and deltas.
    * @param runs where content may be in the basis; otherwise its new position is tried.
    * @param onGained called for each rebuilt piece. The basis has almost nothing of the others.
    * @returns the rebuilt pieces.
@@ -135,7 +136,10 @@ export class Patcher {
     return bytesOf(missing) <= size / 2 && (await this.#receive(piece, into, missing));
   }
 
-  /** Uses a private buffer: late data from a peer that timed out must not overwrite another piece. */
+  /**
+   * Fetches byte ranges of a piece through a private buffer, so that late data from a peer that timed out cannot
+   * overwrite another piece.
+   */
   async #receive(piece: number, into: Buffer, parts: Parts): Promise<boolean> {
     const { links, file } = this.#parts;
     const received = this.#spare.pop() ?? Buffer.allocUnsafe(file.content.manifest.pieceSize);
@@ -217,7 +221,7 @@ export class Patcher {
     return null;
   }
 
-  /** null if the basis is too short. */
+  /** Returns a range of the basis, from the window if possible; null if the basis is too short. */
   async #bytesAt(position: number, size: number, { from, bytes }: Window): Promise<Buffer | null> {
     if (position >= from && position + size <= from + bytes.length) {
       return bytes.subarray(position - from, position - from + size);
@@ -236,13 +240,13 @@ export class Patcher {
   }
 }
 
-/** The shift at which the window contains the chunk. */
+/** Returns the shift at which the window contains the chunk. */
 function search(chunk: Chunk, at: number, { from, bytes }: Window): number | null {
   const found = findChunk(chunk, bytes);
   return found === null ? null : from + found - at;
 }
 
-/** The candidate shifts for this range; at least one. */
+/** Returns the candidate shifts for this range; at least one. */
 function shiftsIn(runs: readonly Run[], position: number, size: number): number[] {
   const shifts = new Set<number>();
   for (const run of runs) {

@@ -26,7 +26,7 @@ export interface Passage {
   readonly signal: AbortSignal;
 }
 
-/** Whether the pieces fit into a slot. */
+/** Reports whether the pieces fit into a slot. */
 export function canPass({ content }: PieceFile): boolean {
   return content.manifest.pieceSize <= SLOT_SIZE_MAX;
 }

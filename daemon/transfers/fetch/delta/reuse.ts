@@ -98,8 +98,8 @@ class Reuse {
   }
 
   /**
-   * The tree document locates most files in the basis, so it is fetched first. The rest is taken in order, since pieces
-   * after a gap are read again for the whole-file hash.
+   * Reuses a directory's pieces by its file list. The tree document locates most files in the basis, so it is fetched
+   * first. The rest is taken in order, since pieces after a gap are read again for the whole-file hash.
    */
   async #takeListed(same: readonly Guess[]): Promise<void> {
     const { old, file, fetch, patcher } = this.#parts;
@@ -169,7 +169,7 @@ class Reuse {
     return (await this.#follow(probe, 1)) + (await this.#follow(probe, -1));
   }
 
-  /** The fallback for peers without delta transfer. */
+  /** Locates shifted data by fetching whole probe pieces, for peers without delta transfer. */
   async #followMoves(): Promise<void> {
     const { fetch, signal } = this.#parts;
     for (let [each, dry] = [1, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each = Math.min(2 * each, PROBES_MAX)) {
@@ -215,7 +215,8 @@ class Reuse {
   }
 
   /**
-   * How far the bytes at a piece's end (or start) have shifted relative to the basis; null if they are not found there.
+   * Returns how far the bytes at a piece's end (or start) have shifted relative to the basis; null if they are not
+   * found there.
    */
   async #shiftOf(piece: number, direction: 1 | -1): Promise<number | null> {
     const { file, old, signal } = this.#parts;
@@ -303,7 +304,7 @@ function listOf(manifest: Manifest): PieceList {
   };
 }
 
-/** null if the bytes are not a valid tree document. */
+/** Lists a tree document's entries with their positions; null if the document is invalid. */
 function listedFiles(document: Uint8Array): ListedFile[] | null {
   let position = document.length;
   try {

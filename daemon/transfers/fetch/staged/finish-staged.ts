@@ -29,7 +29,7 @@ export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk
   return damaged.length === 0;
 }
 
-/** Closes the download. */
+/** Flushes and closes the download, and durably renames its part file to the destination. */
 export async function finishFile({ destination, partPath }: Target, open: OpenDownload): Promise<void> {
   const { ino } = await open.file.stat();
   await open.file.sync();
@@ -43,8 +43,10 @@ export async function finishFile({ destination, partPath }: Target, open: OpenDo
 }
 
 /**
- * Closes the download. The new directory shares no file with its basis, which stays the folder's.
- * @returns its tree index. @throws the signal's reason; BasisChanged if the basis changed meanwhile.
+ * Unpacks the download durably at its destination, and closes it. The new directory shares no file with its basis,
+ * which stays the folder's.
+ * @returns its tree index.
+ * @throws the signal's reason; BasisChanged if the basis changed meanwhile.
  */
 export async function finishDirectory(target: Target, open: OpenDownload, signal: AbortSignal): Promise<Uint8Array> {
   const name = basename(target.destination);

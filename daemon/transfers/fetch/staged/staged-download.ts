@@ -29,12 +29,17 @@ const CHECK_MS = 250;
 const SOURCELESS_MS_MAX = 3_000;
 /** The same limit while the first connection attempt runs, which may need a relay. */
 const CONNECTING_MS_MAX = 20_000;
-/** A download that ends sooner helps no other peer, and saves the trackers a log entry. */
+/**
+ * The delay before a download is announced. One that ends sooner helps no other peer, and saves the trackers a log
+ * entry.
+ */
 const ANNOUNCE_AFTER_MS = 1_000;
-/** A larger download is announced at once. On a fast link, the seeder would send it to every member within that delay. */
+/**
+ * A larger download is announced at once. On a fast path, the seeder would send it to every member within that delay.
+ */
 const DELAYED_BYTES_MAX = 32 * 1024 * 1024;
 const RETRACT_MS_MAX = 1_000;
-/** Verified pieces that change on the disk are fetched again, but not forever. */
+/** The maximum number of passes. Verified pieces that change on the disk are fetched again, but not forever. */
 const PASSES_MAX = 3;
 
 export class StagedDownload {
@@ -44,7 +49,7 @@ export class StagedDownload {
   readonly #context: OpenContext;
   readonly #files: StagingFiles;
   readonly #stop = new AbortController();
-  /** null until the trackers have answered. */
+  /** null until the trackers have responded. */
   #wanted: SwarmRequest | null = null;
   #open: OpenDownload | null = null;
   #bytesFound = 0;
@@ -70,13 +75,13 @@ export class StagedDownload {
     this.result = after.then(() => this.#run()).finally(() => request.signal.removeEventListener('abort', onAbort));
   }
 
-  /** Ends it with this error, and keeps its verified pieces. */
+  /** Stops the download with this error, and keeps its verified pieces. */
   stop(error: MtError): void {
     this.#stop.abort(error);
     this.#wake();
   }
 
-  /** Cancels it on the user's command, and deletes what was fetched. */
+  /** Cancels the download on the user's command, and deletes what was fetched. */
   async cancel(): Promise<void> {
     this.#isCancelled = true;
     this.stop(new MtError('CANCELLED', 'The download was cancelled'));
@@ -101,12 +106,12 @@ export class StagedDownload {
     return this.#open?.pieceMap() ?? { users: [], cells: [] };
   }
 
-  /** null while it does not transfer. */
+  /** The number of verified pieces; null while the download is not transferring. */
   get piecesVerified(): number | null {
     return this.#open?.isConnected ? this.#open.swarm.stats.piecesVerified : null;
   }
 
-  /** null until the trackers have answered. */
+  /** Returns the download's row for listings; null until the trackers have responded. */
   row(): DownloadRow | null {
     if (!this.#wanted) return null;
     const open = this.#open;
@@ -158,7 +163,7 @@ export class StagedDownload {
     }
   }
 
-  /** @returns null if verified pieces turned out damaged. */
+  /** Opens, transfers and finishes the content once. @returns null if verified pieces turned out damaged. */
   async #pass(wanted: SwarmRequest, located: LocatedFile): Promise<StagedContent | null> {
     const { signal } = this.#stop;
     const manifest = decodeManifest(wanted.manifest);
@@ -198,7 +203,7 @@ export class StagedDownload {
     }
   }
 
-  /** Returns when every piece is verified. */
+  /** Runs the transfer until every piece is verified. */
   async #transfer(wanted: SwarmRequest, open: OpenDownload, located: LocatedFile): Promise<void> {
     const missingBytes = await open.bytesToCome();
     const problem = await findSpaceProblem(wanted.partPath, missingBytes + roomToFinish(wanted, null));
@@ -250,7 +255,8 @@ export class StagedDownload {
   }
 
   /**
-   * Tells the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they dial.
+   * Notifies the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they
+   * dial.
    */
   async #retract(manifestHash: Uint8Array): Promise<void> {
     const { groupId, fileName } = this.request;

@@ -33,7 +33,7 @@ export class StagedDownloads {
     this.#cleanup = this.#files.tidy().catch((err: unknown) => context.log.warn({ err }, 'old maps were not deleted'));
   }
 
-  /** As FolderTransfers.fetchToStaging. */
+  /** Fetches one content into a staging area, after earlier downloads to the same destination have ended. */
   async fetch(request: StagingRequest): Promise<StagedContent> {
     const userId = this.#context.ports.identity.userId();
     if (userId === null) throw notLoggedIn();
@@ -45,7 +45,7 @@ export class StagedDownloads {
     return await download.result.finally(() => this.#running.delete(download));
   }
 
-  /** For a small file whose sources know only the swarm protocol. */
+  /** Fetches a small file into memory, for sources that support only the swarm protocol. */
   async fetchToMemory(request: Omit<StagingRequest, 'destination'>): Promise<FetchedContent & { bytes: Buffer }> {
     const destination = join(this.#directory, randomBytes(12).toString('hex'));
     try {
@@ -57,7 +57,10 @@ export class StagedDownloads {
     }
   }
 
-  /** As FolderTransfers.discardStaging. Running downloads whose destination is not in `wanted` end with CANCELLED. */
+  /**
+   * Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. Running ones end with
+   * CANCELLED.
+   */
   async discard(directory: string, wanted: ReadonlySet<string>): Promise<void> {
     const inside = [...this.#running].filter(({ request }) => dirname(request.destination) === directory);
     const unwanted = inside.filter(({ request }) => !wanted.has(request.destination));

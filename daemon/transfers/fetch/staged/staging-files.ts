@@ -21,7 +21,7 @@ const MAP_AGE_MS_MAX = 30 * 24 * 60 * 60_000;
 export class StagingFiles {
   readonly #maps: string;
 
-  /** @param maps a private directory. */
+  /** @param maps a private directory for the resume maps. */
   constructor(maps: string) {
     this.#maps = maps;
   }
@@ -39,13 +39,13 @@ export class StagingFiles {
     }
   }
 
-  /** Whether an earlier attempt left content. */
+  /** Reports whether an earlier attempt left content. */
   async hasContent(destination: string): Promise<boolean> {
     const found = await Promise.all([destination, destination + PART_SUFFIX].map((path) => statOf(path)));
     return found.some((stats) => stats?.isFile() && stats.size > 0n);
   }
 
-  /** The disk space that an earlier attempt has taken. */
+  /** Returns the disk space that an earlier attempt has taken. */
   async allocatedBytes(destination: string): Promise<number> {
     const found = await Promise.all([destination, destination + PART_SUFFIX].map((path) => statOf(path)));
     return Math.max(...found.map((stats) => (stats?.isFile() ? Number(stats.blocks) * 512 : 0)));
@@ -123,7 +123,7 @@ function ignoreMissing(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND')) throw error;
 }
 
-/** Runs `work` with a handle on the staging area. Its path must contain no symbolic link. */
+/** Runs `work` with a handle on the staging area. Its path must contain no symlink. */
 export async function inStaging<T>(directory: string, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
   const place = await DirectoryHandle.again({ path: directory, inode: null });
   return await work(place).finally(() => place.close());

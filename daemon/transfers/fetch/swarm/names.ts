@@ -1,7 +1,7 @@
 // Tests whether the destination's file system accepts the names of a download. A USB stick may reject `?`, drop a
-// trailing dot, or treat `Readme` and `README` as one file. The file system type does not tell (mount options, servers
-// and drivers differ), so the names are created in a hidden test directory. Letters, digits, `.`, `-` and `_` need no
-// test.
+// trailing dot, or treat `Readme` and `README` as one file. The file system type does not reveal that (mount options,
+// servers and drivers differ), so the names are created in a hidden test directory. Letters, digits, `.`, `-` and `_`
+// need no test.
 import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { MtError } from '../../../../codec/errors.ts';

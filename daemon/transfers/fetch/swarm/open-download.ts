@@ -34,32 +34,32 @@ const BEGIN_RETRY_MS = 2_000;
 export interface OpenDownloadEvents {
   /** The user asked to continue even if the part file is missing or was replaced. */
   readonly takesAnything: boolean;
-  /** The part file is open. The basis is searched next. */
+  /** Called once the part file is open, before the basis is searched. */
   onOpened(file: PieceFile): Promise<void>;
-  /** Progress while the basis is searched. */
+  /** Reports progress while the basis is searched. */
   onFound(bytesVerified: number): void;
-  /** A directory's tree document has arrived. */
+  /** Called when a directory's tree document has arrived. */
   onList(): void;
-  /** Every piece is verified. */
+  /** Called when every piece is verified. */
   onWhole(): void;
-  /** A piece could not be written. */
+  /** Called when a piece could not be written. */
   onDiskError(error: MtError): void;
-  /** The file has a newer version now. */
+  /** Called when the file has a newer version. */
   onReplaced(located: LocatedFile): void;
-  /** The trackers refused permanently. */
+  /** Called when the trackers refuse permanently. */
   onRefused(error: MtError): void;
 }
 
 export class OpenDownload {
   readonly file: PieceFile;
-  /** null for a folder's download, which relies on the pieces' SHA-256 alone. */
+  /** The running whole-file SHA-1; null for a folder's download, which relies on the pieces' SHA-256 alone. */
   readonly hash: WholeHash | null;
   /** The pieces of an earlier run that this one has not hashed. */
   readonly unhashed: readonly number[];
   readonly swarm: Swarm;
   /** For a directory: the pieces that are referenced in its basis. */
   readonly references: BasisReferences | null;
-  /** As reported by a source; null if none did. */
+  /** The file's attributes as reported by a source; null if none did. */
   attributes: FileAttributes | null = null;
   /** The trackers may know this daemon as a partial source. */
   isAnnounced = false;
@@ -120,7 +120,7 @@ export class OpenDownload {
     file.onFlushFailed = (cause) => events.onDiskError(fileError(cause, request.partPath));
     try {
       await events.onOpened(file);
-      // A directory's update links its unchanged files, which needs all their pieces from the basis.
+      // A directory's update hard-links its unchanged files, which needs all their pieces from the basis.
       const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(failAt(request.partPath));
       const verified = part.verified.concat(zeros);
       // The hash runs while the basis is searched.
@@ -161,7 +161,7 @@ export class OpenDownload {
     return piecesVerified === piecesTotal;
   }
 
-  /** Which pieces are present, and who sent them. */
+  /** Returns which pieces are present, and who sent them. */
   pieceMap(): PieceMap {
     const { bitfield, stats, pieceReceiver } = this.swarm;
     return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.suppliers);
@@ -174,7 +174,7 @@ export class OpenDownload {
     this.#isListKnown = true;
   }
 
-  /** Whether the open file is still the one at its path. */
+  /** Reports whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
     return await isAt(this.#request.partPath, this.file);
   }
@@ -192,7 +192,7 @@ export class OpenDownload {
     return this.#sources !== null;
   }
 
-  /** Whether the first answer of the trackers, or of a peer, is still due. */
+  /** Whether the first response of the trackers, or of a peer, is still pending. */
   get isConnecting(): boolean {
     return this.#sources !== null && (!this.#sources.isAsked || this.#sources.isConnecting);
   }
@@ -204,7 +204,7 @@ export class OpenDownload {
     return { peers: this.swarm.sourcesWithin(MOVING_MS), via: links.length === 0 ? null : via };
   }
 
-  /** The missing bytes for which no disk blocks are allocated yet. */
+  /** Returns the missing bytes for which no disk blocks are allocated yet. */
   async bytesToCome(): Promise<number> {
     const { size } = this.file.content.manifest;
     const { blocks } = await this.file.stat();
@@ -212,7 +212,7 @@ export class OpenDownload {
     return Math.max(0, Math.min(missing, size - Number(blocks) * 512));
   }
 
-  /** Dials, and after `announceAfterMs` tells the trackers that this daemon is a partial source. */
+  /** Dials the sources, and after `announceAfterMs` notifies the trackers that this daemon is a partial source. */
   connect(located: LocatedFile | null, announceAfterMs = 0): void {
     const { manifestHash, peer, kind } = this.#request;
     this.swarm.step({ type: 'resume' });
@@ -255,7 +255,7 @@ export class OpenDownload {
     this.#sources?.renewSoon();
   }
 
-  /** Why it is stalled; null if it is not. */
+  /** Returns why the download is stalled, or null. */
   stallReason(): StallReason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
     return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#request.peer);

@@ -14,7 +14,7 @@ export function isDirectory(target: Target): boolean {
   return target.manifest.length > 0 && decodeManifest(target.manifest).treeSize !== undefined;
 }
 
-/** An upper bound on the extra disk space for unpacking. Unchanged files are shared with the basis. */
+/** Returns an upper bound on the extra disk space for unpacking. Unchanged files are shared with the basis. */
 export function roomToFinish(target: Target, references: BasisReferences | null): number {
   return isDirectory(target) ? target.sizeBytes - (references?.willBeRemoved ? references.sizeBytes : 0) : 0;
 }
@@ -29,7 +29,7 @@ export async function requireListedNames(target: Target): Promise<void> {
   await inPlaceOf(target, (place) => requireNames(place, target.destination, paths));
 }
 
-/** A content that is no valid directory is an INTEGRITY error of its publisher. */
+/** Runs `work`, and turns an invalid tree document into an INTEGRITY error that names the publisher. */
 export async function blamingPublisher<T>({ fileName, publisher }: Target, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

@@ -1,7 +1,7 @@
 // Summarises a download for display: which ranges are present, and which user sent them.
 import { Bitfield } from '../../../pieces/bitfield.ts';
 
-/** As many as fit on a screen. */
+/** The maximum number of cells: as many as fit on a screen. */
 const PIECE_CELLS_MAX = 1_000;
 
 export interface PieceMap {
@@ -10,7 +10,11 @@ export interface PieceMap {
   readonly cells: number[];
 }
 
-/** @param have the bitfield of verified pieces. @param suppliers piece → the user who sent its last block. */
+/**
+ * Groups the pieces into cells.
+ * @param have the bitfield of verified pieces.
+ * @param suppliers piece → the user who sent its last block.
+ */
 export function makePieceMap(have: Uint8Array, pieceCount: number, suppliers: ReadonlyMap<number, string>): PieceMap {
   const field = Bitfield.fromBytes(have, pieceCount)!;
   const perCell = Math.ceil(pieceCount / PIECE_CELLS_MAX);

@@ -9,7 +9,7 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { checkPieces } from '../part-file.ts';
 
 const CHUNK_SIZE = 1024 * 1024;
-/** By piece size, of which there are 16. */
+/** The cached hash of a piece of zeros, for each of the 16 piece sizes. */
 const hashesOfFullPieces = new Map<number, Promise<Uint8Array>>();
 
 /**
@@ -28,13 +28,16 @@ export async function takeZeroPieces(
   return missing;
 }
 
-/** The bytes that need disk space, at most. */
+/** Returns the bytes that need disk space, at most. */
 export async function storedBytesOf(manifest: Manifest): Promise<number> {
   const holes = (await zeroPiecesOf(manifest)).length;
   return Math.min(manifest.size, (manifest.pieceCount - holes) * manifest.pieceSize);
 }
 
-/** A short last piece has a hash of its own, which is computed only for a file that has other pieces of zeros. */
+/**
+ * Returns the pieces that consist of zeros. A short last piece has a hash of its own, which is computed only for a file
+ * that has other pieces of zeros.
+ */
 async function zeroPiecesOf(manifest: Manifest): Promise<number[]> {
   const { size, pieceSize } = manifest;
   const fullCount = Math.floor(size / pieceSize);

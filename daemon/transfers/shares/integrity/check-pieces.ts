@@ -20,7 +20,7 @@ export class PieceChecker {
   }
 
   /**
-   * Whether a piece matches the manifest. An unreadable (EIO) or truncated one does not.
+   * Reports whether a piece matches the manifest. An unreadable (EIO) or truncated one does not.
    * @throws what `pace` throws.
    */
   async isRight(source: HashSource, manifest: Manifest, piece: number, pace: Pace): Promise<boolean> {
@@ -52,7 +52,10 @@ export function sourceOf(file: PieceFile): HashSource {
   };
 }
 
-/** A `catch` handler for a read. An unreadable sector makes a piece corrupt, and is no failure of the check. */
+/**
+ * Turns EIO into false, as a read's `catch` handler. An unreadable sector makes a piece corrupt, and is no failure of
+ * the check.
+ */
 export function falseIfUnreadable(error: NodeJS.ErrnoException): false {
   if (error.code === 'EIO') return false;
   throw error;

@@ -77,7 +77,7 @@ async function holds(
   return found.equals(overwritten.bytes);
 }
 
-/** null if the name is taken. */
+/** Creates a private file exclusively. Returns null if the name is taken. */
 async function create(directory: DirectoryHandle, name: string): Promise<FileHandle | null> {
   const { O_WRONLY, O_CREAT, O_EXCL } = constants;
   return await directory.openFile(name, O_WRONLY | O_CREAT | O_EXCL, 0o600).catch((error: NodeJS.ErrnoException) => {
@@ -86,7 +86,7 @@ async function create(directory: DirectoryHandle, name: string): Promise<FileHan
   });
 }
 
-/** Unreadable sectors become zeros. */
+/** Copies a file durably. Unreadable sectors become zeros. */
 async function copyReadable(source: FileHandle, copy: FileHandle): Promise<void> {
   const { size } = await source.stat();
   const buffer = Buffer.allocUnsafe(COPY_SIZE);

@@ -56,12 +56,12 @@ export class Finder {
     this.#parts = parts;
   }
 
-  /** Called when a share is no longer missing. */
+  /** Resets a share's search backoff, once it is no longer missing. */
   forget(record: ShareRecord): void {
     this.#searches.delete(userFileKey(record.userId, record));
   }
 
-  /** Searches for it, unless that was done recently. Resolves when the search ends. */
+  /** Searches for a missing or changed share, unless that was done recently. Resolves when the search ends. */
   async consider(record: ShareRecord, problem: 'missing' | 'changed', nowMs: number): Promise<void> {
     const key = userFileKey(record.userId, record);
     const state = this.#searches.get(key);
@@ -102,7 +102,7 @@ export class Finder {
     const { shares, log } = this.#parts;
     if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
     if (shares.folders.owns(record.groupId, record.path)) return;
-    // It was moved into a folder, or that has another copy.
+    // The file was moved into a folder, or a folder has another copy.
     if (problem === 'missing' && shares.folders.holds(record.groupId, record.manifestHash))
       return shares.handOver([record]);
     if (record.tree && problem === 'changed') return void (await this.#isTreeAt(record, record.path));
@@ -231,7 +231,7 @@ async function candidateAt(path: string): Promise<Candidate | null> {
   return stats?.isFile() ? { path, name: basename(path), isDirectory: false, identity: identityOf(stats) } : null;
 }
 
-/** Whether the candidate is the same file, or the same directory with all its files, under another name. */
+/** Reports whether the candidate is the same file, or the same directory with all its files, under another name. */
 async function isMoved({ path, isDirectory, identity }: Candidate, record: ShareRecord): Promise<boolean> {
   if (isDirectory !== Boolean(record.tree) || path === record.path) return false;
   if (!isDirectory) return sameFile(identity, record);

@@ -37,11 +37,14 @@ export class InPlaceWriter {
   /** Also writes bytes that read as correct, because an earlier write of them may not have reached the disk. */
   writesAll = false;
   readonly #record: ShareRecord;
-  /** Ascending, without gaps. */
+  /** The share's files by ascending position, without gaps. */
   readonly #places: readonly Place[];
   /** For a directory: the size of the tree document, which precedes the files and is in none of them. */
   readonly #listSize: number;
-  /** A write changes the share's identity. That must be stored at once, or after a crash it would count as an edit. */
+  /**
+   * Stores the share's new identity after a write. That must happen at once, or after a crash the write would count as
+   * an edit.
+   */
   readonly #onWritten: (change: ShareChange) => void;
   #tree: Uint8Array | null;
   /** Pieces are written in ascending order, so one open file is enough. */
@@ -73,7 +76,7 @@ export class InPlaceWriter {
     }
   }
 
-  /** What was written survives a power loss when this returns. */
+  /** Flushes the open file. What was written survives a power loss when this returns. */
   async sync(): Promise<void> {
     const opened = this.#open;
     if (!opened?.isWritten) return;
@@ -135,7 +138,10 @@ export class InPlaceWriter {
   }
 }
 
-/** Another user with write access to the directory could swap the file at any time. */
+/**
+ * Checks that the file is unchanged and still at its path. Another user with write access to the directory could swap
+ * it at any time.
+ */
 async function requireSame({ handle, path, identity }: OpenPlace): Promise<void> {
   const opened = await handle.stat({ bigint: true });
   const atPath = await lstat(path, { bigint: true }).catch(() => null);
@@ -143,7 +149,7 @@ async function requireSame({ handle, path, identity }: OpenPlace): Promise<void>
   if (!isSame(opened) || !atPath || !isSame(atPath)) throw editedMeanwhile(path);
 }
 
-/** Empty if the range cannot be read completely. */
+/** Reads a range, or returns an empty buffer if it cannot be read completely. */
 async function readOrEmpty(handle: FileHandle, size: number, position: number): Promise<Buffer> {
   const found = Buffer.alloc(size);
   return (await readFully(handle, found, position).catch(falseIfUnreadable)) ? found : Buffer.alloc(0);

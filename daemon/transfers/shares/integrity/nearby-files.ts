@@ -1,5 +1,5 @@
 // A bounded directory walk around a missing file's old path: its directory, then those below, then those above. It
-// reads only metadata, and skips symbolic links and hidden directories.
+// reads only metadata, and skips symlinks and hidden directories.
 import { lstat, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { HAS_MODES, ownUid } from '../../../../codec/system/base/users.ts';
@@ -52,7 +52,7 @@ async function* below(root: string, seen: Set<string>, budget: { entries: number
   }
 }
 
-/** The directory itself or, if it is gone too, its nearest existing ancestor. */
+/** Returns the directory itself or, if it is gone too, its nearest existing ancestor. */
 async function nearestDirectory(path: string): Promise<string> {
   for (let at = path; ; at = dirname(at)) {
     const stats = await lstat(at).catch(() => null);

@@ -21,7 +21,7 @@ const CHECK_TIME_FRACTION = 1 / 20;
 export interface PeriodicCheckParts {
   readonly shares: Shares;
   readonly finder: Finder;
-  /** A lower bound on the current time, in Unix ms. */
+  /** Returns a lower bound on the current time, in Unix ms. */
   readonly nowMs: () => number;
   readonly log: Logger;
 }

@@ -23,7 +23,7 @@ export interface RelocateRequest {
 
 /**
  * Serves the share from `path` from now on.
- * @returns that path, symbolic links resolved.
+ * @returns that path, symlinks resolved.
  * @throws MtError NO_SUCH_SHARE, PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT; INTEGRITY when it is another content.
  */
 export async function relocate(

@@ -39,7 +39,7 @@ export interface RepairerParts {
 
 interface Attempts {
   failed: number;
-  /** By performance.now(). */
+  /** When to retry, by performance.now(). */
   nextAtMs: number;
 }
 
@@ -117,7 +117,11 @@ export class Repairer {
     }
   }
 
-  /** @param copies receives the paths of the backup copies. @returns the number of repaired pieces. */
+  /**
+   * Fetches a share's corrupt pieces and writes them in place.
+   * @param copies receives the paths of the backup copies.
+   * @returns the number of repaired pieces.
+   */
   async #repair(record: ShareRecord, copies: string[]): Promise<number> {
     const { shares, dataPlane, directory } = this.#parts;
     const corrupt = shares.files.corruptPiecesOf(record);

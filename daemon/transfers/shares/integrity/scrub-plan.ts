@@ -1,8 +1,8 @@
 // The scrubber's schedule: which share to read next, and how fast. Pure: time, traffic and shares are inputs.
 
-/** During transfers, the scrub rate is divided by this … */
+/** During transfers, the scrub rate is divided by this. */
 const YIELD_DIVISOR = 16;
-/** … but has a floor, so that a busy seeder is checked too. */
+/** The lowest scrub rate during transfers, so that a busy seeder is checked too. */
 const RATE_MIN = 64 * 1024;
 /** Less traffic than this does not slow the scrub. */
 const QUIET_BYTES_PER_S = 16 * 1024;
@@ -24,14 +24,14 @@ export interface Scrubbable {
   readonly scrubNext: number;
 }
 
-/** Whether to scrub this share now. `isAsked`: the user requested it. */
+/** Reports whether to scrub this share now: the user requested it, or its interval has passed. */
 export function isDue(share: Scrubbable, isAsked: boolean, { intervalMs }: ScrubSettings, nowMs: number): boolean {
   if (isAsked) return true;
   // A future timestamp was recorded while the clock was wrong.
   return intervalMs !== 0 && (share.scrubbedAtMs > nowMs || share.scrubbedAtMs + intervalMs <= nowMs);
 }
 
-/** The next shares to read: requested ones, then started ones, then the longest unread. */
+/** Returns the next shares to read: requested ones, then started ones, then the longest unread. */
 export function nextToScrub<T extends Scrubbable>(
   shares: readonly T[],
   isAsked: (share: T) => boolean,
@@ -44,7 +44,8 @@ export function nextToScrub<T extends Scrubbable>(
 }
 
 /**
- * The current scrub rate in bytes per second, or Infinity. `movingBytesPerS` is the transfer rate in both directions.
+ * Returns the current scrub rate in bytes per second, or Infinity. `movingBytesPerS` is the transfer rate in both
+ * directions.
  */
 export function rateNow({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
   const most = bytesPerS === 0 ? Number.POSITIVE_INFINITY : bytesPerS;
@@ -59,7 +60,7 @@ export class Pacer {
   #debtBytes = 0;
   #paidAtMs = Number.NEGATIVE_INFINITY;
 
-  /** The time to wait before asking again. With 0, read now and call `spend`. `nowMs` is monotonic. */
+  /** Returns the time to wait before calling again. With 0, read now and call `spend`. `nowMs` is monotonic. */
   waitMs(bytesPerS: number, nowMs: number): number {
     const isFree = this.#debtBytes === 0 || bytesPerS === Number.POSITIVE_INFINITY;
     const paid = isFree ? this.#debtBytes : ((nowMs - this.#paidAtMs) * bytesPerS) / 1000;

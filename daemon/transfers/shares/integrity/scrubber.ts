@@ -1,5 +1,5 @@
-// Rereads this user's files periodically, one at a time and at a limited rate. Single shares and folders take turns. Each chooses its own
-// files, and repairs them in its own way.
+// Rereads this user's files periodically, one at a time and at a limited rate. It alternates between single shares and
+// folders. Each source chooses its own files, and repairs them in its own way.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -37,17 +37,21 @@ export interface DueFile extends FileRef {
 
 export interface ScrubSource {
   next(settings: ScrubSettings): DueFile | null | Promise<DueFile | null>;
-  /** @returns null if it has no file of that name. @throws MtError PATH_NOT_FOUND, INTEGRITY if the file was edited. */
+  /**
+   * Scrubs one file now.
+   * @returns null if the source has no file of that name.
+   * @throws MtError PATH_NOT_FOUND, INTEGRITY if the file was edited.
+   */
   scrubNow(file: FileRef, call: ScrubCall): Promise<Scrubbed | null>;
   /** Makes all its files due. */
   askForAll(): void;
   rows(): ScrubStatus['shares'] | Promise<ScrubStatus['shares']>;
-  /** Since the daemon started. */
+  /** Returns the damage counters since the daemon started. */
   damage(): Damage;
 }
 
 interface ScrubberParts {
-  /** The first one that has a name decides whether a scrub on request fails. */
+  /** The first source that has a file decides whether a requested scrub of it fails. */
   readonly sources: readonly ScrubSource[];
   /** The current transfer rates, in bytes per second. */
   readonly rates: () => { upload: number; download: number };
@@ -90,7 +94,7 @@ export class Scrubber {
     for (const source of this.#parts.sources) source.askForAll();
   }
 
-  /** Since the daemon started. */
+  /** Returns the counters of all sources since the daemon started. */
   counters(): Damage & { bytes_checked: number } {
     const all = this.#parts.sources.map((source) => source.damage());
     const sum = (name: keyof Damage): number => all.reduce((total, damage) => total + damage[name], 0);

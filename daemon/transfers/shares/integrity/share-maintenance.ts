@@ -18,13 +18,13 @@ export interface ShareMaintenanceParts {
   readonly dataPlane: Pick<DataPlane, 'fetchPieces'>;
   /** Where pieces are stored while a file is repaired. */
   readonly directory: string;
-  /** A lower bound on the current time, in Unix ms. */
+  /** Returns a lower bound on the current time, in Unix ms. */
   readonly nowMs: () => number;
   readonly log: Logger;
 }
 
 export class ShareMaintenance {
-  /** For the scrubber. */
+  /** The scrubber's source for single shares. */
   readonly scrub: ShareScrub;
   readonly #shares: Shares;
   readonly #hasher: FileHasher;

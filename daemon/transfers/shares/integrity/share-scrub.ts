@@ -142,14 +142,20 @@ export class ShareScrub implements ScrubSource {
     return this.#asked.size > 0 && this.#asked.has(userFileKey(record.userId, record));
   }
 
-  /** Runs for up to 100,000 shares a second, so the most selective test comes first. */
+  /**
+   * Reports whether a share is due and readable. It runs for up to 100,000 shares a second, so the most selective test
+   * comes first.
+   */
   #mayRead(record: ShareRecord, settings: ScrubSettings, nowMs: number): boolean {
     if (!isDue(record, this.#isAsked(record), settings, nowMs)) return false;
     if (this.#parts.shares.files.problemOf(record)) return false;
     return (this.#retryAtMs.get(userFileKey(record.userId, record)) ?? 0) <= performance.now();
   }
 
-  /** @returns null if the whole file was read, otherwise the piece at which it turned out to be missing or changed. */
+  /**
+   * Scrubs a share from a piece on.
+   * @returns null if the whole file was read, otherwise the piece at which it turned out to be missing or changed.
+   */
   async #round(record: ShareRecord, { pace, from, onProgress, onCorrupt }: RoundOptions): Promise<number | null> {
     const { shares, checker } = this.#parts;
     const encoded = shares.manifestOf(record);
@@ -177,7 +183,7 @@ export class ShareScrub implements ScrubSource {
     return null;
   }
 
-  /** null if a file of a directory has changed. Each is checked when it is read. */
+  /** Checks one piece. Returns null if a file of a directory has changed, which shows only when that file is read. */
   async #check(opened: ShareRecord, check: () => Promise<boolean>): Promise<boolean | null> {
     try {
       // Checked twice, so that a transient cable or memory error does not count as corruption.
@@ -189,7 +195,10 @@ export class ShareScrub implements ScrubSource {
     }
   }
 
-  /** @returns false if the share has ended, or its file was replaced since it was opened. */
+  /**
+   * Records a piece as intact or corrupt.
+   * @returns false if the share has ended, or its file was replaced since it was opened.
+   */
   async #note(
     opened: ShareRecord,
     file: PieceFile,
@@ -227,13 +236,13 @@ export class ShareScrub implements ScrubSource {
   }
 }
 
-/** Whether this result changes nothing. Only a repair clears a piece whose flush has failed. */
+/** Reports whether this result changes nothing. Only a repair clears a piece whose flush has failed. */
 function isNoted({ files }: Shares, record: ShareRecord, piece: number, isRight: boolean): boolean {
   if (isRight && files.isUnflushed(record)) return true;
   return (files.corruptPiecesOf(record)?.has(piece) ?? false) === !isRight;
 }
 
-/** Whether it is the same user's share, with the same path and identity. */
+/** Reports whether it is the same user's share, with the same path and identity. */
 function isSameShare(a: ShareRecord, b: ShareRecord): boolean {
   return a.userId === b.userId && sameFile(a, b) && a.tree === b.tree;
 }
