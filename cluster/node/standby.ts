@@ -28,12 +28,17 @@ import { currentMembers, type RosterEntry, trackersInWords } from './replication
 import type { ChannelConnection } from './transport/channel.ts';
 import type { Channels } from './transport/channels.ts';
 
-/** Between two rounds of asking the others. It doubles, since each round makes them save their state. */
+/**
+ * The backoff between rounds of requesting a state. It doubles, since each round makes the other trackers save theirs.
+ */
 const PAUSE_MS_MIN = 200;
 const PAUSE_MS_MAX = 5_000;
-/** How long a bug in `apply` keeps the process asking the others before it ends. The next start asks again. */
+/** How long the process requests a state after a bug in `apply`, before it exits. The next start tries again. */
 const ASKING_MS_MAX = 5_000;
-/** A lender that is in step with the leader is ahead of this log only by the entries that are on their way. */
+/**
+ * How long to wait for this log to reach the lender's position. An up-to-date lender is ahead only by the entries in
+ * flight.
+ */
 const CATCH_UP_MS_MAX = 2_000;
 const CATCH_UP_POLL_MS = 20;
 const NOTE_LENGTH_MAX = 1_000;
@@ -53,7 +58,7 @@ export interface StandbyOptions {
   readonly log: Logger;
   readonly loss: StateLoss;
   readonly onMembership: (membership: Membership) => void;
-  /** A state file is in place, and the tracker can start again. */
+  /** Called once a state file is in place, so that the tracker can restart. */
   readonly onRepaired: () => void;
   readonly onFatal: (error: unknown) => void;
 }
@@ -61,7 +66,7 @@ export interface StandbyOptions {
 export class Standby implements DriverHost {
   readonly driver: Driver;
   readonly receiver: RaftSnapshotReceiver;
-  /** What it does or waits for, in words. */
+  /** A status message: what the repair is doing or waiting for. */
   note = '';
   readonly #options: StandbyOptions;
   #isStopped = false;
@@ -70,7 +75,7 @@ export class Standby implements DriverHost {
   /** Why each tracker could not help, logged once. */
   readonly #problems = new Map<number, string>();
 
-  /** @throws DamageError */
+  /** Verifies the log. @throws DamageError */
   constructor(options: StandbyOptions) {
     const { store, channels, log } = options;
     this.#options = options;
@@ -93,7 +98,7 @@ export class Standby implements DriverHost {
     this.driver.stop();
   }
 
-  /** It has applied nothing, whatever its log has. */
+  /** Returns this tracker's status row, with an applied index of 0 since it has no state. */
   statusRow(): StatusRow {
     const { id, term, lastIndex, commitIndex, membership } = this.driver.status();
     const role = membership.voters.includes(id) ? 'follower' : 'learner';
@@ -140,7 +145,7 @@ export class Standby implements DriverHost {
     }
   }
 
-  /** @returns null once it is done, or why it cannot be. */
+  /** Rebuilds the state from the log. Returns null on success, or the reason why that is impossible. */
   async #rebuild(damage: Error): Promise<StateLoss | null> {
     const { store } = this.#options;
     this.#say(`rebuilds its state from its log (${damage.message})`);
@@ -161,7 +166,11 @@ export class Standby implements DriverHost {
     return null;
   }
 
-  /** @param fromIndex the state must have applied this entry. @throws MtError, or damage in what was lent or in this log's history. */
+  /**
+   * Copies the state from another tracker.
+   * @param fromIndex the state must have applied this entry.
+   * @throws MtError, or a damage error for the copy or this log's history.
+   */
   async #borrow(rpc: ChannelConnection, fromIndex: number): Promise<void> {
     const { receiver } = this;
     const options = { timeoutMs: SNAPSHOT_CALL_MS };
@@ -188,7 +197,9 @@ export class Standby implements DriverHost {
     }
   }
 
-  /** Equal chain hashes prove that the state was made from the very entries that this log has. */
+  /**
+   * Throws unless the checkpoint's chain hash matches this log's, which proves that it was built from the same entries.
+   */
   async #requireOnChain({ meta: { index }, chain }: CheckpointHeader): Promise<void> {
     const { store } = this.#options;
     for (const endMs = performance.now() + CATCH_UP_MS_MAX; !this.#isStopped; await sleep(CATCH_UP_POLL_MS)) {
@@ -199,7 +210,7 @@ export class Standby implements DriverHost {
     throw new MtError('INTEGRITY', 'Its state is at an entry that this log does not have');
   }
 
-  /** In short steps, so that votes and appends go on. */
+  /** Runs the steps in short time slices, so that voting and appending continue, then stops the driver. */
   async #run(steps: Generator<void>): Promise<void> {
     this.#steps = steps;
     for (let endMs = 0; !steps.next().done; ) {

@@ -1,5 +1,5 @@
-// One tracker. It wires together the store, channels, engine and servers, and runs their life cycle: listening, forming or
-// joining a cluster, serving, stopping.
+// One tracker. It wires together the database, channels, engine and servers, and runs their lifecycle: listening,
+// forming or joining a cluster, serving, stopping.
 
 import assert from 'node:assert';
 import type { Logger } from 'pino';
@@ -33,7 +33,7 @@ import { Channels } from './transport/channels.ts';
 import { type ClusterKey, type Listener, listen, makeIdentity, type OnRelayed } from './transport/tls.ts';
 import { listenToTunnel, type TunnelListener } from './transport/tunnel.ts';
 
-/** With fewer, the failure of one tracker stops all. */
+/** The fewest voters that tolerate the failure of one tracker. */
 const VOTERS_MIN = 3;
 
 /** A damaged log, with what could still be read of it. */
@@ -47,7 +47,7 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly number: number;
   /** From the tracker file: tracker N is addresses[N - 1]. */
   readonly addresses: readonly Address[];
-  /** Where to listen; the address of the file unless the user said otherwise. */
+  /** Where to listen: the tracker file's address unless the user overrides it. */
   readonly listen: Address;
   readonly dataDir: string;
   readonly key: ClusterKey;
@@ -62,18 +62,18 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   readonly tunnelDirectory?: string | null;
   /** Under `mt server`. */
   readonly health?: ServerHealth;
-  /** It starts in standby, and calls `onRepaired` once it can start with a state. */
+  /** If set, the tracker starts in standby, and calls `onRepaired` once it has a state again. */
   readonly stateLoss?: StateLoss;
   readonly onRepaired?: () => void;
-  /** Daemons are served only once this is true. Operators and trackers are served at once. */
+  /** Daemons are served only once this returns true. The cluster admin and other trackers are served at once. */
   readonly mayServe?: () => boolean;
-  /** It leaves its files alone until a leader takes it in. */
+  /** If set, the tracker leaves its files untouched until a leader admits it as a learner. */
   readonly logLoss?: LogLoss;
   /** Receives every tracker that the cluster has had, at the start and after each change. */
   readonly onRoster?: (roster: readonly TrackerAt[]) => void;
-  /** The cluster removed this tracker: it must stop. */
+  /** Called when the cluster has removed this tracker, which must then stop. */
   readonly onRemoved?: () => void;
-  /** An unrecoverable error. */
+  /** Called on an unrecoverable error. */
   readonly onFatal: (error: unknown) => void;
   /** Receives the duration of each durable commit, in ms. */
   readonly onCommit?: (elapsedMs: number) => void;
@@ -81,9 +81,9 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
 
 export class Tracker {
   readonly #config: TrackerConfig;
-  /** Null while a damaged log is in its place. */
+  /** The database; null while a damaged log is in its place. */
   #opened: Store | null;
-  /** For a new data directory. */
+  /** The incarnation id to use if the data directory is new. */
   readonly #incarnation: string;
   readonly #channels: Channels;
   readonly #daemons: DaemonServer;
@@ -172,7 +172,7 @@ export class Tracker {
     return store;
   }
 
-  /** See Store.limitPages: a quota for this tracker's disk. */
+  /** Sets a disk quota for this tracker's database, in pages. */
   limitPages(pages: number): void {
     this.#store.limitPages(pages);
   }
@@ -231,7 +231,7 @@ export class Tracker {
     this.#opened?.close();
   }
 
-  /** The tracker also runs without it, for example on a full disk. */
+  /** Opens the tunnel's socket. A failure, as on a full disk, is only logged. */
   async #openTunnel(identity: TlsIdentity): Promise<void> {
     const { tunnelDirectory: directory, key, log, onRelayed, connections: limits = CONNECTIONS_DEFAULT } = this.#config;
     if (!directory) return;
@@ -286,7 +286,7 @@ export class Tracker {
     return this.#config.addresses[this.#config.number - 1] ? null : 'is not in the tracker file';
   }
 
-  /** Anything unusual about this tracker, or null. */
+  /** Returns a status note on anything unusual about this tracker, or null. */
   #note(): string | null {
     if (this.#member?.engine.driver.isDiskFull) return 'its disk is full: it only reads';
     if (this.#member?.receiver.hasNoRoom) return 'its disk is full: it cannot catch up';
@@ -306,13 +306,13 @@ export class Tracker {
     } else this.#config.log.warn(`the cluster has removed tracker ${this.#config.number}: a new one gets a new number`);
   }
 
-  /** A failed request is logged. A failing disk is fatal. */
+  /** Logs a failed request. Corruption and disk failures are fatal. */
   #onInternalError(error: unknown): void {
     if (isDamage(error) || (isDiskError(error) && !this.#opened?.isFull(error))) this.#config.onFatal(error);
     else this.#config.log.error({ err: error }, 'a request failed');
   }
 
-  /** This tracker belongs to a cluster from now on. */
+  /** Joins a cluster durably, as a founder or a learner, and starts the member. */
   #join(clusterId: string, founders: readonly Founder[] | null): void {
     this.#opened ??= this.#replaceDamagedLog(clusterId);
     this.#store.joinCluster(clusterId, founders); // on a full disk this throws, and the request is repeated
@@ -324,11 +324,14 @@ export class Tracker {
       return this.#config.onFatal(error);
     }
     this.#config.log.info({ cluster: clusterId }, founders ? 'the cluster has formed' : 'taken in as a learner');
-    // Send the new hello, after the pending answer.
+    // Send the new hello, after the pending response.
     setTimeout(() => this.#channels.redial(), 50);
   }
 
-  /** The leader has committed this incarnation as a learner, so a majority without this tracker has every acknowledged entry. */
+  /**
+   * Moves the damaged log aside and opens an empty one. That is safe because the leader has committed this incarnation
+   * as a learner, so a majority without this tracker has every acknowledged entry.
+   */
   #replaceDamagedLog(clusterId: string): Store {
     const { logLoss, dataDir, number, log } = this.#config;
     if ((logLoss!.clusterId ?? clusterId) !== clusterId) {
@@ -395,7 +398,10 @@ export class Tracker {
     this.#standby.start();
   }
 
-  /** The log has the members. The tracker file adds the rest, such as a tracker that waits to be added. */
+  /**
+   * Returns the trackers to connect to: the log's members, plus others from the tracker file, such as one that waits to
+   * be added.
+   */
   #peersIn(membership: Membership, addresses: readonly Address[], number: number): Map<number, Address> {
     const peers = peersOf(addresses, number);
     const roster = rosterOf(membership);

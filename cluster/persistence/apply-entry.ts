@@ -30,14 +30,17 @@ export class ApplyError extends MtError {
 
 const failures = new WeakMap<object, ApplyError>();
 
-/** If this damage was noticed while an entry was applied: what to report once it proves to be a bug. */
+/** Returns the error to report if damage that was noticed while applying an entry turns out to be a bug. */
 export function applyErrorOf(damage: StateDamageError): ApplyError | undefined {
   return failures.get(damage);
 }
 
 /**
+ * Decodes and applies one entry.
  * @param manifests the entry's attachment, or another source of its manifests.
- * @returns `command` null for a malformed entry, which is refused. @throws ApplyError @throws UnknownCommandError
+ * @returns `command` null for a malformed entry, which is refused.
+ * @throws ApplyError
+ * @throws UnknownCommandError
  */
 export function applyEntry(
   state: State,
@@ -63,7 +66,7 @@ function describe({ type, actor }: Command, userId: string | undefined): string 
   return `${type}, from the computer ${actor.fingerprint}${userId === undefined ? '' : ` of user ${userId}`}`;
 }
 
-/** The manifests in a command's attachment. */
+/** Returns a lookup of the manifests in a command's attachment. */
 function manifestsOf({ type, payload }: Command, attachment: Uint8Array): ManifestSource {
   if (type !== 'commit') return () => attachment;
   const hashes = payload.steps.flatMap((step) => (step.op === 'put' ? toHex(step.manifest_hash) : []));

@@ -17,7 +17,7 @@ import { STATE_FILE, StateFile } from './state-file.ts';
 import { DATABASE_FILE, MARK_FILE, membershipOf } from './store.ts';
 
 export interface Archive {
-  /** In a backup. */
+  /** Where a backup was taken; null for a tracker's own data. */
   readonly origin: RecordOf<'origin'> | null;
   readonly identity: Identity | null;
   readonly log: EventLog;
@@ -26,20 +26,23 @@ export interface Archive {
   readonly manifests: ManifestTable;
   /** Null for a backup, and for the data of an earlier release. */
   readonly statePath: string | null;
-  /** As `Store.stateSavedAt`, when the archive was opened. */
+  /** The index of the last recorded save of the state, when the archive was opened. */
   readonly stateSavedAt: number;
-  /** As `StateFile.scratch`. The file is closed with the archive. */
+  /** Creates a temporary state file, like `StateFile.scratch`, which is closed with the archive. */
   readonly scratch: typeof StateFile.scratch;
-  /** Known to be committed at this moment. */
+  /** Returns the highest index that is currently known to be committed. */
   commit(): number;
-  /** The row after `index` is missing, although the log is longer. */
+  /** Reports whether the row after `index` is missing, although the log is longer. */
   isBehindGap(index: number): boolean;
   /** Runs `read` in one transaction, so that a running tracker cannot rewrite the log's tail meanwhile. */
   consistently<T>(read: () => T): T;
   close(): void;
 }
 
-/** @param dataDir or a backup's file. @throws MtError PATH_NOT_FOUND when there is no tracker's data; DamageError when it cannot be trusted. */
+/**
+ * Opens a data directory or a backup file read-only.
+ * @throws MtError PATH_NOT_FOUND if it has no tracker's data; DamageError if it is corrupt.
+ */
 export function openArchive(dataDir: string): Archive {
   const isFile = statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
   const path = isFile ? dataDir : join(dataDir, DATABASE_FILE);
@@ -53,7 +56,10 @@ export function openArchive(dataDir: string): Archive {
   }
 }
 
-/** The newest membership before entry `before`. Empty in a backup of a cluster whose trackers have never changed. */
+/**
+ * Returns the newest membership before entry `before`. It is empty in a backup of a cluster whose trackers never
+ * changed.
+ */
 export function membershipOfLog({ log, snapshots, identity }: Archive, before = Number.POSITIVE_INFINITY): Membership {
   const config = log.configEntries(0).findLast(({ index }) => index < before);
   const snapshot = snapshots.all().findLast(({ meta }) => meta.index < before)?.meta;

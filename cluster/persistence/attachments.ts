@@ -13,7 +13,7 @@ export function attach(data: Uint8Array, attachment: Attachment): void {
   attachments.set(data, attachment);
 }
 
-/** The manifest is on disk and is read from there from now on, so that memory holds only those in flight. */
+/** Drops the association once the manifest is on disk, so that memory holds only the manifests in flight. */
 export function detach(data: Uint8Array): void {
   attachments.delete(data);
 }

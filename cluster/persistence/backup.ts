@@ -1,6 +1,6 @@
-// Copies the data of a tracker into one file, even while it runs, and holds up nobody: its log, with its state as a Raft snapshot in it. The copy does not know the later
-// promises of its tracker, so it has no identity, vote or incarnation. A tracker that starts from it is a new member or founds a new
-// cluster.
+// Copies a tracker's log into one file, with its state as a Raft snapshot, without blocking the running tracker. The
+// copy lacks the tracker's later votes and acknowledgements, so it has no identity, vote or incarnation. A tracker that
+// starts from it is a new member, or founds a new cluster.
 
 import { chmodSync, closeSync, existsSync, openSync, readSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -24,9 +24,9 @@ import { DATABASE_FILE, MARK_FILE } from './store.ts';
 const UNFINISHED = '.unfinished';
 
 /**
- * Copies the data in `dataDir` to the new file `path`, durable and 0600.
- * @param check looks at the finished copy before it takes its name, and throws when it is not right.
- * @throws MtError DESTINATION_EXISTS, NO_QUORUM when there is no cluster's data yet; DamageError.
+ * Copies the data in `dataDir` to the new file `path`, durably and with mode 0600.
+ * @param check verifies the finished copy before it is renamed, and throws if it is invalid.
+ * @throws MtError DESTINATION_EXISTS, NO_QUORUM if there is no cluster's data yet; DamageError.
  */
 export function makeBackup(dataDir: string, path: string, nowMs: number, check: (copy: string) => void): void {
   if (existsSync(path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`);
@@ -35,7 +35,7 @@ export function makeBackup(dataDir: string, path: string, nowMs: number, check: 
   const removeCopies = (): void => [unfinished, stateCopy].forEach(removeStateFile);
   removeCopies();
   try {
-    // In this order, the copy of the log has the entries that the state and the mark name.
+    // Copy the log last, so that it has the entries that the state and the watermark refer to.
     const hasState = existsSync(join(dataDir, STATE_FILE));
     if (hasState) copyStateFile(join(dataDir, STATE_FILE), stateCopy);
     const commit = markedCommit(join(dataDir, MARK_FILE));

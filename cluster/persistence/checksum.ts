@@ -26,7 +26,7 @@ export interface RowContent {
   readonly data: Uint8Array;
 }
 
-/** Grown as needed, filled by each call: hashing one row allocates nothing but its result. */
+/** A reused buffer, grown as needed, so that hashing a row allocates only its result. */
 let scratch = Buffer.alloc(64 * 1024);
 
 /** Lays out `CHAIN_SIZE` bytes of `previous`, then the row, in the scratch buffer; returns the end. */
@@ -49,18 +49,21 @@ function writeU64(at: number, value: number): void {
   scratch.writeUInt32BE(value >>> 0, at + 4);
 }
 
-/** Both sums of a row, given the chain hash of the row before it. */
+/** Returns a row's checksum and chain hash, given the previous row's chain hash. */
 export function sumRow(row: RowContent, previousChain: Uint8Array): { checksum: number; chain: Uint8Array } {
   const end = layOut(row, previousChain);
   return { checksum: crc32(scratch.subarray(CHAIN_SIZE, end)), chain: digest(end) };
 }
 
-/** The chain hash alone, of a row whose checksum is known to be right. */
+/** Returns only the chain hash, for a row whose checksum is already verified. */
 export function chainRow(row: RowContent, previousChain: Uint8Array): Uint8Array {
   return digest(layOut(row, previousChain));
 }
 
-/** Via a string: a digest as a Buffer has its own allocation, which takes three times as long to create and free. */
+/**
+ * Hashes the scratch buffer. The digest goes through a string, since a Buffer with its own allocation takes three times
+ * as long to create and free.
+ */
 function digest(end: number): Uint8Array {
   return Buffer.from(hash('sha256', scratch.subarray(0, end), 'binary'), 'binary');
 }

@@ -1,4 +1,5 @@
-// Ends a log before an entry that no tracker can apply, for `recover --before`. Nothing else ever drops a committed entry.
+// Truncates a log before an entry that no tracker can apply, for `recover --before`. Nothing else ever drops a
+// committed entry.
 import type { Membership } from '../raft/types.ts';
 import type { EventLog } from './event-log.ts';
 import { markerAt } from './raft-snapshot-forms.ts';
@@ -6,13 +7,16 @@ import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
 
 export interface Cut {
-  /** The first entry that goes. The one before it is in the log or its history, or a stored Raft snapshot is at it. */
+  /** The first entry to drop. The previous entry must be in the log or its history, or have a stored Raft snapshot. */
   readonly before: number;
   /** In force before that entry. */
   readonly membership: Membership;
 }
 
-/** In the caller's transaction. A state file beyond the cut no longer fits the log, so the next start rebuilds it. */
+/**
+ * Truncates the log, in the caller's transaction. A state file beyond the cut no longer fits, so the next start
+ * rebuilds it.
+ */
 export function cutLog(
   records: RecordTable,
   snapshots: RaftSnapshotTable,

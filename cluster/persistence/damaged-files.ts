@@ -1,4 +1,4 @@
-// Moves a tracker's damaged files into a directory of their own, where they are never used again, and reads what a damaged log still tells.
+// Quarantines a tracker's damaged files in a separate directory, and reads what it can from a damaged log.
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';
@@ -12,17 +12,20 @@ import { DATABASE_FILE, MARK_FILE } from './store.ts';
 const PREFIX = 'damaged-';
 const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];
 
-/** @returns the directory. */
+/** Quarantines the state file, and returns the directory. */
 export function setStateAside(dataDir: string): string {
   return setAside(dataDir, withWal(STATE_FILE));
 }
 
-/** The mark goes last: after a crash in between, it shows that the log is missing. @returns the directory. */
+/**
+ * Quarantines the state, the log and the watermark, and returns the directory. The watermark moves last, so that after
+ * a crash it shows that the log is missing.
+ */
 export function setLogAside(dataDir: string): string {
   return setAside(dataDir, [...withWal(STATE_FILE), ...withWal(DATABASE_FILE), MARK_FILE]);
 }
 
-/** Whether this directory once had a log of a cluster, which exists still. */
+/** Reports whether the data directory contains a quarantined log. */
 export function hasLogAside(dataDir: string): boolean {
   return readdirSync(dataDir).some((name) => name.startsWith(PREFIX) && existsSync(join(dataDir, name, DATABASE_FILE)));
 }
@@ -38,7 +41,7 @@ function setAside(dataDir: string, files: readonly string[]): string {
   return aside;
 }
 
-/** Null for what cannot be read any more. */
+/** Reads the cluster id and membership from a damaged log. Each is null if it is unreadable. */
 export function salvage(dataDir: string): { clusterId: string | null; membership: Membership | null } {
   const read = <T>(of: (archive: Archive) => T): T | null =>
     orNull(() => {

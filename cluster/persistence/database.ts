@@ -1,5 +1,6 @@
-// Opens SQLite in the one way that is safe for this log, and sorts its errors. Each time, it proves that a commit reaches the disk,
-// because WAL silently lowers `synchronous` from FULL to NORMAL on a new file. It knows nothing about the tables.
+// Opens SQLite with the settings that the log needs, and classifies its errors. Each open checks that commits are
+// synchronous, because WAL silently lowers `synchronous` from FULL to NORMAL on a new file. This file knows nothing
+// about the tables.
 
 import assert from 'node:assert';
 import { closeSync, openSync, readSync } from 'node:fs';
@@ -17,7 +18,7 @@ export type Db = Database.Database;
 
 /** 4 MiB of WAL between checkpoints: some 200 transactions share a checkpoint's own fsyncs, and copying it stalls the tracker for about 10 ms. */
 const WAL_AUTOCHECKPOINT_PAGES = 1_024;
-/** The log is written and read in order, so a larger cache changes no figure but the memory. */
+/** The page cache. The log is written and read in order, so a larger cache would only cost memory. */
 const CACHE_KIB = 8 * 1024;
 const SYNCHRONOUS_FULL = 2;
 
@@ -45,9 +46,10 @@ export function openDatabase(path: string): Db {
 }
 
 /**
- * WAL shares its index through a mapped file, which some network file systems do not support, and for which a full disk has no room. The
- * database must then be locked exclusively, which puts the index on the heap. Only then, because `backup` and `events` cannot read a running tracker then.
- * @param start what the caller does first with a connection.
+ * Opens a connection, with an exclusive lock if the WAL's shared index cannot be mapped, as on some network file
+ * systems or a full disk. That puts the index on the heap, but is only a fallback, since `backup` and `events` then
+ * cannot read a running tracker.
+ * @param start the caller's first use of the connection.
  */
 export function connect(path: string, options: Database.Options, start: (db: Db) => void): Db {
   const shared = new Database(path, options);
@@ -67,7 +69,7 @@ export function connect(path: string, options: Database.Options, start: (db: Db)
   return exclusive;
 }
 
-/** A second view of a database that another process may have open; writes nothing. */
+/** Opens a database read-only, even while another process has it open. */
 export function openReadOnly(path: string): Db {
   try {
     return connect(path, { readonly: true, fileMustExist: true }, () => {});
@@ -97,12 +99,14 @@ export class DamageError extends Error {
   }
 }
 
-/** All our SQL is fixed text: when SQLite does not understand it, the schema in the file is not the one that we wrote. */
+/**
+ * SQLite errors that mean a corrupt schema. All our SQL is constant, so it fails only if the stored schema has changed.
+ */
 const NOT_OUR_SCHEMA =
   /no such|has no column|no column named|unknown function|no query solution|unsupported file format|malformed|syntax error|unrecognized token/;
 
 /**
- * Whether we or SQLite detected corruption, including a flipped byte in a table's name or in the file's format fields.
+ * Reports whether an error means corruption, including a flipped byte in a table's name or the file's format fields.
  */
 export function isDamage(error: unknown): error is Error {
   if (error instanceof DamageError || error instanceof StateDamageError) return true;
@@ -111,12 +115,18 @@ export function isDamage(error: unknown): error is Error {
   return error.code === 'SQLITE_ERROR' && NOT_OUR_SCHEMA.test(error.message);
 }
 
-/** SQLite stores a value's type in the row, so a flipped byte can turn a blob into text or NULL. */
+/**
+ * Reports whether a value is a blob. SQLite stores types in the row, so a flipped byte can turn a blob into text or
+ * NULL.
+ */
 export function isBlob(value: unknown): value is Buffer {
   return value instanceof Uint8Array;
 }
 
-/** Unless the disk is only full, nobody knows after this what it holds: the process must end (scenario 37). */
+/**
+ * Reports whether an error is a disk failure. Unless the disk is only full, its contents are then unknown, and the
+ * process must exit (scenario 37).
+ */
 export function isDiskError(error: unknown): boolean {
   return error instanceof Database.SqliteError && /^SQLITE_(IOERR|READONLY|CANTOPEN|FULL)/.test(error.code);
 }
@@ -138,7 +148,10 @@ function explainSqlite(error: unknown, path: string): unknown {
   return error;
 }
 
-/** SQLite only reads a file whose header asks for a later version of it. We write no such file, so the disk changed the header. */
+/**
+ * Reports whether the file's header demands a newer SQLite, which makes it read-only. We write no such header, so it is
+ * corrupt.
+ */
 export function isOfLaterFormat(path: string): boolean {
   const writeVersion = Buffer.alloc(1);
   const fd = openSync(path, 'r');

@@ -1,19 +1,19 @@
-// Tells a full disk from a failing one. SQLite names only ENOSPC as such: it reports a quota, and no room for the WAL's index, as I/O errors,
-// and the binding does not pass errno on.
+// Distinguishes a full disk from a failing one. SQLite identifies only ENOSPC: it reports an exceeded quota, and no
+// space for the WAL's index, as I/O errors, and the binding does not expose errno.
 
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { isMtError } from '../../codec/errors.ts';
 import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
 
-/** More than one page of SQLite, and more than the slack in a file's last block. */
+/** The probe's bytes: more than a SQLite page, and more than the slack in a file's last block. */
 const PROBE = Buffer.alloc(128 * 1024);
 const NO_ROOM: ReadonlySet<unknown> = new Set(['EFBIG', 'SQLITE_IOERR_SHMSIZE']);
-/** The databases whose last probe found no room. */
+/** The databases whose last probe found no space. */
 const fullDatabases = new Set<string>();
 
 /**
- * The only write error that a tracker survives. Every other one ends the process (scenario 37).
+ * Reports whether an error means a full disk, the only write error that a tracker survives (scenario 37).
  * @param databasePath the database that was written, if this process may write to it.
  */
 export function isDiskFull(error: unknown, databasePath?: string): boolean {
@@ -21,7 +21,7 @@ export function isDiskFull(error: unknown, databasePath?: string): boolean {
   const isWrite = error instanceof Database.SqliteError && error.code === 'SQLITE_IOERR_WRITE';
   if (!isWrite || databasePath === undefined) return false;
   const failure = tryToGrow(`${databasePath}-wal`);
-  // A full disk is tried many times a second, so room may come back between a write and its probe.
+  // A full disk is retried many times a second, so space may return between a write and its probe.
   const wasFull = fullDatabases.delete(databasePath);
   if (failure === null) return wasFull;
   if (isDiskFull(failure)) fullDatabases.add(databasePath);

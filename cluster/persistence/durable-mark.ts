@@ -1,12 +1,14 @@
-// How much this tracker has promised, in a small file beside the database (scenario 36). SQLite drops committed transactions without a
-// word when a byte of its WAL is flipped; this mark notices that the log is shorter, or the vote older, than what was promised.
+// A watermark of the log position and vote that this tracker has acknowledged, in a small file beside the database
+// (scenario 36). SQLite silently drops committed transactions if a byte of its WAL is flipped. The watermark reveals
+// that the log is shorter, or the vote older, than what was acknowledged.
 //
-// Written after each commit and before any promise of it leaves, without waiting for the disk: after kill -9 it is exact, after a
-// power cut at most SYNC_MS old. Waiting would double the cost of every write to catch a flipped byte in the last moments before
-// a power cut only. A mark that promises less than the one before is waited for, since the older one would be a false alarm. Two slots
-// take turns, so that one is always whole:
+// It is written after each commit and before any acknowledgement is sent, without waiting for fsync: it is exact after
+// kill -9, and at most SYNC_MS old after a power cut. Waiting would double the cost of every write, only to catch a
+// flipped byte just before a power cut. A lowered watermark is synced at once, since the older one would raise a false
+// alarm.
 //
-// It also has the commit index, so that `events`, `verify` and `backup` see every command that the tracker has answered.
+// It also has the commit index, so that `events`, `verify` and `backup` see every command that got a reply. Writes
+// alternate between two slots, so that one is always intact:
 //
 //   0      4        8        16      24      32         40          56
 //   ┌──────┬────────┬────────┬───────┬───────┬──────────┬───────────┬───────┐
@@ -35,7 +37,7 @@ export interface Promised {
   /** Hard state. */
   readonly hardTerm: number;
   readonly vote: string | null;
-  /** No promise, and 0 in the marks of releases 0.1.0 to 0.3.0. */
+  /** The commit index, which is only informational. Releases 0.1.0 to 0.3.0 wrote 0. */
   readonly commit: number;
 }
 
@@ -57,18 +59,22 @@ export class DurableMark {
   constructor(path: string) {
     closeSync(openSync(path, 'a', 0o600));
     this.#fd = openSync(path, 'r+');
-    // Room for both slots is taken once. Only a copy-on-write file system needs more later.
+    // Allocate both slots once. Only a copy-on-write file system needs more space later.
     if (fstatSync(this.#fd).size < 2 * SLOT_SIZE) this.#put(Buffer.alloc(2 * SLOT_SIZE), 0);
   }
 
-  /** The newest mark that is whole; null for a new file. */
+  /** Returns the newest intact watermark, or null for a new file. */
   read(): Promised | null {
     const [serial, promised] = newestIn(this.#fd);
     this.#serial = serial;
     return promised;
   }
 
-  /** @returns false when the disk is full. @throws when the disk failed, now or since the last one: the process must end (scenario 37). */
+  /**
+   * Writes the watermark without waiting for fsync.
+   * @returns false if the disk is full.
+   * @throws if the disk has failed, now or since the last write: the process must exit (scenario 37).
+   */
   write({ index, term, hardTerm, vote, commit }: Promised): boolean {
     if (this.#syncError) throw this.#syncError;
     const slot = this.#slot;
@@ -88,7 +94,7 @@ export class DurableMark {
     return true;
   }
 
-  /** Waits until the newest mark is on the disk. */
+  /** Blocks until the newest watermark is on disk. */
   sync(): void {
     fdatasyncSync(this.#fd);
   }
@@ -115,13 +121,13 @@ export class DurableMark {
     this.#syncing = null;
     if (this.#closed) return;
     fdatasync(this.#fd, (error) => {
-      // Without its code: a sync that failed for lack of room has lost the write all the same.
+      // Drop the error's code, so that it is fatal: a sync that failed for lack of space has lost the write too.
       if (error) this.#syncError ??= new Error(`The mark could not be synced: ${error.message}`, { cause: error });
     });
   }
 }
 
-/** The commit index in the mark of a tracker that may be running; 0 if there is none. */
+/** Returns the commit index in the watermark of a tracker that may be running, or 0 if there is none. */
 export function markedCommit(path: string): number {
   if (!existsSync(path)) return 0;
   using file = openDescriptor(path, 'r');

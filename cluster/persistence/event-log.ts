@@ -1,5 +1,6 @@
-// The log of commands in SQLite: appends, truncates, and reads with verified checksums. Implements the consensus core's LogReader.
-// Opens no transaction: store.ts groups all writes of a batch into one. A row whose checksum is wrong is never handed out.
+// The command log in SQLite: appends, truncates, and reads with verified checksums. Implements the consensus core's
+// LogReader. It opens no transaction, since its caller groups all writes of a batch into one. A row with a wrong
+// checksum is never returned.
 import assert from 'node:assert';
 import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
@@ -124,7 +125,7 @@ export class EventLog implements LogReader {
     return this.#snapshots.newest().meta;
   }
 
-  /** The manifest of an entry, from memory or from disk. */
+  /** Returns an entry's attachment, from memory or from disk; null if it has none. */
   attachment(entry: Entry): Uint8Array | null {
     if (entry.sizeBytes === entry.data.length) return null;
     const inMemory = attachmentOf(entry.data);
@@ -134,7 +135,10 @@ export class EventLog implements LogReader {
     throw new DamageError(`the manifest of log row ${entry.index} is missing or of another size`);
   }
 
-  /** Null if the row has none, or is history that was stored without it. @throws DamageError */
+  /**
+   * Returns a row's verified attachment, or null if it has none or is history that was stored without it.
+   * @throws DamageError
+   */
   attachmentOf({ log_index: index, manifest_hash: expected }: EntryRow): Uint8Array | null {
     if (expected === null) return null;
     const data = this.#attached.get(index)?.data;
@@ -143,18 +147,20 @@ export class EventLog implements LogReader {
     throw new DamageError(`the manifest of log row ${index}`);
   }
 
-  /** Whether the first row that has a manifest has it in the table of the earlier releases. Later rows then may too. */
+  /**
+   * Reports whether the first row with a manifest has it in the earlier releases' table, as later rows then may too.
+   */
   needsOldManifests(): boolean {
     const index = this.#firstAttached.get()?.log_index;
     return index !== undefined && this.#attached.get(index) === undefined;
   }
 
-  /** The bytes of the entries after `from` through `to`, with their manifests. */
+  /** Returns the size of the entries after `from` through `to`, with their manifests. */
   bytesBetween(from: number, to: number): number {
     return this.#sizes.all(from, to).reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** The lowest index from `from` on, after which the entries through `to` have at most this many bytes. */
+  /** Returns the lowest index, at least `from`, after which the entries through `to` fit in `bytesMax`. */
   startWithin(from: number, to: number, bytesMax: number): number {
     let bytes = 0;
     for (const { log_index: index, size } of this.#sizes.iterate(from, to)) {
@@ -164,7 +170,7 @@ export class EventLog implements LogReader {
     return from;
   }
 
-  /** Chain hash of the entry at `index`, which must be in the log or at its start. */
+  /** Returns the chain hash of the entry at `index`, which must be in the log or at its start. */
   chainAt(index: number): Uint8Array {
     return index === this.#last ? this.#lastChain : this.#storedChain(index);
   }
@@ -178,7 +184,7 @@ export class EventLog implements LogReader {
     return snapshot.chain;
   }
 
-  /** Verified rows lo … hi-1 with their chain hashes, as far as they are there; also those of the history before firstIndex(). */
+  /** Yields the stored rows in lo … hi-1 with verified checksums, including history before firstIndex(). */
   *rows(lo: number, hi: number): Generator<EntryRow> {
     let next = lo;
     for (;;) {
@@ -193,8 +199,8 @@ export class EventLog implements LogReader {
   }
 
   /**
-   * In the caller's transaction. Entries must follow the last one.
-   * @param asReleased stores manifests so that releases 0.1.0 to 0.3.0 find them.
+   * Appends entries after the last one, in the caller's transaction.
+   * @param asReleased stores manifests where releases 0.1.0 to 0.3.0 find them.
    */
   append(entries: readonly Entry[], asReleased = false): void {
     for (const entry of entries) {
@@ -228,7 +234,7 @@ export class EventLog implements LogReader {
     }
   }
 
-  /** In the caller's transaction: forgets every entry at and after `index`. */
+  /** Deletes every entry at and after `index`, in the caller's transaction. */
   truncateFrom(index: number): void {
     assert(index > this.#start.purged_index, 'what a snapshot holds is committed');
     if (index > this.#last) return;
@@ -241,8 +247,8 @@ export class EventLog implements LogReader {
   }
 
   /**
-   * In the caller's transaction: the log begins after `index` now. Rows before it stay as history.
-   * With `chain` the state through `index` came as a Raft snapshot: the log follows it, even where it had not reached it.
+   * Makes the log start after `index`, in the caller's transaction. Earlier rows stay as history. If the log has no
+   * matching entry, as after a received Raft snapshot, it restarts from `term` and `chain`.
    */
   startAfter(index: number, term: number, chain: Uint8Array): void {
     const matches = index <= this.#last && this.term(index) === term;
@@ -278,7 +284,7 @@ export class EventLog implements LogReader {
   }
 }
 
-/** The values have the types of their columns. */
+/** Reports whether a row's values have their columns' types. */
 function isWellFormed({ term, kind, data, manifest_hash: hash, attachment_size: size, chain }: EntryRow): boolean {
   if (![term, kind, size].every((number) => Number.isSafeInteger(number) && number >= 0)) return false;
   return isBlob(data) && isBlob(chain) && (hash === null || (isBlob(hash) && hash.length === CHAIN_SIZE));

@@ -23,7 +23,7 @@ export interface Unattached {
   readonly hash: Uint8Array;
 }
 
-/** The most rows in one answer, and in one transaction. */
+/** The most rows in one response, and in one transaction. */
 const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 
@@ -64,7 +64,7 @@ export class History {
     this.#attach = db.prepare('REPLACE INTO attachments (log_index, data) VALUES (?, ?)');
   }
 
-  /** First of the rows that reach without a gap to the end of the log; one after the end when there are none. */
+  /** Returns the first index of the contiguous rows that reach the log's end, or one past the end if there are none. */
   first(): number {
     const { first, last, count } = this.#bounds.get()!;
     const end = this.#log.lastIndex();
@@ -72,20 +72,22 @@ export class History {
     return last - first + 1 === count ? first : this.#lastRunStart.get()!.first;
   }
 
-  /** The last run of missing rows; null when nothing is missing. */
+  /** Returns the last run of missing rows, or null if nothing is missing. */
   gap(): Gap | null {
     const to = this.first() - 1;
     if (to === 0) return null;
     return { from: (this.#lastBefore.get(to + 1)?.last ?? 0) + 1, to };
   }
 
-  /** The stored Raft snapshot that replaying starts from: the oldest that rows follow without a gap. */
+  /** Returns the Raft snapshot from which a replay starts: the oldest that rows follow without a gap. */
   anchor(): RaftSnapshot | undefined {
     const first = this.first();
     return this.#snapshots.all().find((snapshot) => holdsState(snapshot) && snapshot.meta.index >= first - 1);
   }
 
-  /** For another tracker: rows from `from` on, as far as they fit one answer; none when `from` is not there. */
+  /**
+   * Returns rows for another tracker, starting at `from`, as many as fit in one response; none if `from` is missing.
+   */
   read({ from, to }: Gap): HistoryRow[] {
     const rows: HistoryRow[] = [];
     let bytes = 0;
@@ -117,12 +119,14 @@ export class History {
     })();
   }
 
-  /** The rows after `from` through `to` that lack their manifests. A state cannot be rebuilt without them. */
+  /** Returns the rows after `from` through `to` that lack their manifests, without which a state cannot be rebuilt. */
   unattached(from: number, to: number): Unattached[] {
     return this.#unattached.all(from, to);
   }
 
-  /** For another tracker: the attachments of the first of these rows, as many as fit one answer. Null for one that is not here. */
+  /**
+   * Returns these rows' attachments for another tracker, as many as fit in one response, with null for a missing one.
+   */
   attachments(indexes: readonly number[]): (Uint8Array | null)[] {
     const found: (Uint8Array | null)[] = [];
     let bytes = 0;

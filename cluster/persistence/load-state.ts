@@ -19,7 +19,7 @@ export class NoStateError extends StateDamageError {
   }
 }
 
-/** Where the state for a Raft snapshot is built or received, until it replaces the tracker's. */
+/** Returns the path at which a state is built or received, until it replaces the tracker's. */
 export function incomingStatePath({ dataDir }: Store, name: number | 'new'): string {
   return join(dataDir, `${STATE_FILE}.${name}`);
 }
@@ -34,9 +34,13 @@ export function verifyLog({ snapshots, log }: Store): void {
 }
 
 /**
- * The state as far as it is known to be committed.
- * @param onRebuild called before a state is built that is not empty.
- * @throws DamageError of the log @throws StateDamageError @throws ApplyError @throws UnknownCommandError @throws MtError DISK_FULL
+ * Opens or rebuilds the state, and applies the entries known to be committed.
+ * @param onRebuild called before a non-empty state is built.
+ * @throws DamageError for the log
+ * @throws StateDamageError
+ * @throws ApplyError
+ * @throws UnknownCommandError
+ * @throws MtError DISK_FULL
  */
 export function openState(store: Store, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
   const { snapshots, log, dataDir } = store;
@@ -65,13 +69,19 @@ export function openState(store: Store, sha256: Sha256, onRebuild: () => void = 
   }
 }
 
-/** SQLite lays a stale or cut WAL over newer pages without an error, and every row of such a mixture has a right checksum. */
+/**
+ * Throws StateDamageError if the state is older than its last recorded save. SQLite silently applies a stale or
+ * truncated WAL over newer pages, and every row of the mixture has a valid checksum.
+ */
 export function requireNotOlder({ state }: StateFile, savedAt: number): void {
   if (state.index < savedAt)
     throw new StateDamageError(`the state is at entry ${state.index}, but was saved at ${savedAt}`);
 }
 
-/** A save that finds the disk full takes the entries back. They are applied again, and stay in memory. */
+/**
+ * Applies the committed entries. A save on a full disk rolls them back; they are then applied again, and stay in
+ * memory.
+ */
 function catchUp(store: Store, file: StateFile): void {
   const rows = () => applyRows(store, file.state, store.log.chainAt(file.state.index), store.commitIndex, 'required');
   for (const _ of rows()) {
@@ -82,14 +92,19 @@ function catchUp(store: Store, file: StateFile): void {
   for (const _ of rows());
 }
 
-/** A tracker applies only entries that its log has, so its own state shows a lost end of the log even when the mark is lost too. */
+/**
+ * Throws DamageError if the state is ahead of the log. That reveals a lost log tail even if the watermark is lost too.
+ */
 function requireInLog({ log, identity }: Store, { meta }: Position): void {
   // `recover` may cut the log, and makes a new incarnation.
   if (meta.index > log.lastIndex() && identity.incarnation in meta.membership.info)
     throw new DamageError(`the log ends at ${log.lastIndex()}, but the state has applied ${meta.index}`);
 }
 
-/** @param onUnfit called before a file that does not fit the log is given up. */
+/**
+ * Opens a state file, or returns null if it is missing or does not match the log.
+ * @param onUnfit called for a mismatch.
+ */
 function openFitting(store: Store, path: string, onUnfit?: (position: Position) => void): StateFile | null {
   if (!existsSync(path)) return null;
   if (isOfLaterFormat(path)) throw new StateDamageError('the state file is marked as read-only');

@@ -21,7 +21,7 @@ export function packManifests(manifests: readonly Uint8Array[]): Attachment {
   return attachmentFrom(bytes);
 }
 
-/** The manifests in a pack, which alias it; none if the attachment is a plain manifest. */
+/** Returns the manifests in a pack as views of its bytes; none if the attachment is a plain manifest. */
 export function unpackManifests(attachment: Uint8Array): Uint8Array[] {
   const bytes = Buffer.from(attachment.buffer, attachment.byteOffset, attachment.byteLength);
   if (!bytes.subarray(0, HEADER.length).equals(HEADER)) return [];

@@ -22,7 +22,7 @@ export class ManifestTable {
     this.#exists = db.prepare('SELECT 1 FROM manifests WHERE hash = ?');
   }
 
-  /** A manifest, or a pack and every manifest in it. In the caller's transaction. */
+  /** Stores a manifest, or a pack and every manifest in it, in the caller's transaction. */
   put(attachment: Attachment): void {
     for (const { hash, bytes } of [attachment, ...unpackManifests(attachment.bytes).map(attachmentFrom)])
       this.#insert.run(hash, bytes);
@@ -36,15 +36,12 @@ export class ManifestTable {
     return this.#any.get() !== undefined;
   }
 
-  /** Once no entry or Raft snapshot needs any. */
+  /** Deletes up to `count` manifests. Call it only once no entry or Raft snapshot needs any. */
   deleteSome(count: number): void {
     this.#deleteSome.run(count);
   }
 
-  /**
-   * The manifest of that hash, or null when it is not here.
-   * @throws DamageError when the stored bytes have another hash.
-   */
+  /** Returns the manifest with this hash, or null. @throws DamageError if the stored bytes have another hash. */
   get(hash: Uint8Array): Buffer | null {
     const row = this.#select.get(hash);
     if (!row) return null;

@@ -1,11 +1,11 @@
 /**
- * The three forms of a stored Raft snapshot, told apart by their chunks:
+ * The three forms of a stored Raft snapshot, distinguished by their chunks:
  *
- *   marker     HEAD                       the state file holds this index or a later one
+ *   pointer    HEAD                                  the state file holds this index or a later one
  *   image      HEAD, the bytes of a state file       in a backup, and where a shortened history begins
- *   released   the rows of releases 0.1.0 to 0.3.0   (state/old-rules/snapshot-import.ts)
+ *   legacy     the rows of releases 0.1.0 to 0.3.0   (state/old-rules/snapshot-import.ts)
  *
- * HEAD names a format that those releases do not know, so they refuse the data instead of calling it damaged.
+ * HEAD names a format that those releases do not know, so they refuse the data instead of reporting it as damaged.
  */
 import { createHash } from 'node:crypto';
 import { fsyncSync, writeFileSync } from 'node:fs';
@@ -70,7 +70,7 @@ export function extractImage(snapshots: RaftSnapshotTable, snapshot: RaftSnapsho
   fsyncSync(file.fd);
 }
 
-/** Converts a released snapshot into an empty state. It pauses after each chunk. @throws DamageError */
+/** Imports a legacy snapshot into an empty state, yielding after each chunk. @throws DamageError */
 export function* importSnapshot(
   { snapshots, manifests }: { readonly snapshots: RaftSnapshotTable; readonly manifests: ManifestTable },
   snapshot: RaftSnapshot,
@@ -94,12 +94,12 @@ export function* importSnapshot(
     throw new DamageError(`the snapshot at ${snapshot.meta.index} has another index`);
 }
 
-/** @throws MtError DISK_FULL */
+/** Saves the state file, or throws DISK_FULL. */
 export function requireSaved(file: StateFile, position: Position | null): void {
   if (!file.save(position)) throw noRoomFor(file.path);
 }
 
-/** @throws MtError DISK_FULL */
+/** Closes the state file without leaving a WAL, or throws DISK_FULL. */
 export function requireClosedWhole(file: StateFile): void {
   if (!file.closeWhole()) throw noRoomFor(file.path);
 }

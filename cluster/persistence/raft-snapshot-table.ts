@@ -21,7 +21,7 @@ export interface RaftSnapshot {
   readonly head?: Uint8Array;
 }
 
-/** False for a marker, and for the founding snapshot. */
+/** Reports whether the snapshot contains a state, unlike a pointer to the state file or the founding snapshot. */
 export function holdsState({ chunkCount }: RaftSnapshot): boolean {
   return chunkCount > 1;
 }
@@ -73,8 +73,8 @@ export class RaftSnapshotTable {
   }
 
   /**
-   * Reads again which one is the newest: after a transaction that was rolled back, or when the cluster was founded.
-   * @param founding the membership in force at index 0.
+   * Reloads the newest snapshot, after a rollback or the cluster's founding.
+   * @param founding the membership at index 0.
    */
   reload(founding: Membership): RaftSnapshot {
     const row = this.#last.get();
@@ -95,7 +95,7 @@ export class RaftSnapshotTable {
     if (index !== this.#newest.meta.index) this.#dropChunks.run(index);
   }
 
-  /** In the caller's transaction: the snapshot whose chunks are all there becomes the newest. */
+  /** Makes a fully stored snapshot the newest and deletes obsolete ones, in the caller's transaction. */
   complete(snapshot: RaftSnapshot): void {
     const { meta, chain, chunkCount, size, hash } = snapshot;
     const membership = encodeCbor(meta.membership);
@@ -128,12 +128,15 @@ export class RaftSnapshotTable {
     this.#keepOldest = keepOldest;
   }
 
-  /** Oldest first. @throws DamageError */
+  /** Returns all snapshots, oldest first. @throws DamageError */
   all(): RaftSnapshot[] {
     return this.#every.all().map(readRow);
   }
 
-  /** In a transaction of its own: makes the newest snapshot at or before `index` that holds a state the oldest, and returns it. */
+  /**
+   * Returns the newest snapshot at or before `index` that holds a state, and deletes all older ones. Needs no enclosing
+   * transaction.
+   */
   anchorFor(index: number): RaftSnapshot | undefined {
     const all = this.all();
     const anchor = all.findLast((other) => holdsState(other) && other.meta.index <= index);
@@ -141,7 +144,10 @@ export class RaftSnapshotTable {
     return anchor;
   }
 
-  /** @throws DamageError when the chunk is not there. Its bytes are covered by the hash of all of them. */
+  /**
+   * Returns one chunk, unverified: only the hash of all chunks covers its bytes.
+   * @throws DamageError if it is missing.
+   */
   chunk(index: number, position: number): Buffer {
     const row = this.#chunk.get(index, position);
     if (!row || !isBlob(row.data)) throw new DamageError(`chunk ${position} of the snapshot at ${index} is missing`);

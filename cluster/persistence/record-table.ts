@@ -29,7 +29,7 @@ const SCHEMAS = {
   log_start: v.strictObject({ purged_index: countSchema, purged_term: countSchema }),
   /** The state file was durable at this index, or at a later one. */
   state_saved: v.strictObject({ index: countSchema }),
-  /** In a copy made by `backup`, in place of an identity: a copy has forgotten what its tracker promised after it. */
+  /** Replaces the identity in a backup, which lacks its tracker's later votes and acknowledgements. */
   origin: v.strictObject({ number: countSchema, cluster_id: tokenSchema, at: countSchema }),
   /** This tracker was removed from its cluster. */
   removed: v.strictObject({ cluster_id: tokenSchema }),
@@ -50,7 +50,7 @@ export class RecordTable {
       ON CONFLICT (name) DO UPDATE SET value = excluded.value, checksum = excluded.checksum`);
   }
 
-  /** @throws DamageError when what is stored is not what was written. */
+  /** Returns a record, or null if it is absent. @throws DamageError if its checksum is wrong. */
   read<N extends RecordName>(name: N): RecordOf<N> | null {
     const row = this.#read.get(name);
     if (!row) return null;

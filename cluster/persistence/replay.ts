@@ -26,7 +26,7 @@ export interface Replay {
   /** Index that the state starts after: 0, or that of a Raft snapshot. */
   readonly anchor: number;
   readonly state: State;
-  /** Entries through the commit index of the moment. Call again for later ones. */
+  /** Applies and yields the entries through the current commit index. Call it again for later entries. */
   more(): Generator<Replayed>;
   /** Verifies the entries after `state.index` without applying them. @returns the last verified index. @throws DamageError */
   verifyRest(): number;
@@ -38,9 +38,10 @@ type Tables = Pick<Archive, 'log' | 'snapshots' | 'manifests'>;
 type Manifests = 'required' | 'optional';
 
 /**
- * From the first entry. Where the history does not reach back that far, from the oldest stored Raft snapshot that it follows, or else from the
- * state file. The state is temporary, and ends with the archive.
- * @throws DamageError @throws UnknownCommandError
+ * Starts a replay from the first entry. If the history is shorter, it starts from the oldest Raft snapshot that the
+ * history follows, or else from the state file. The state is valid until the archive is closed.
+ * @throws DamageError
+ * @throws UnknownCommandError
  */
 export function replay(archive: Archive, sha256: Sha256): Replay {
   const isWhole = archive.history.first() === 1;
@@ -54,7 +55,7 @@ export function replay(archive: Archive, sha256: Sha256): Replay {
   );
 }
 
-/** From the state that a tracker would start with. @throws DamageError @throws UnknownCommandError */
+/** Starts a replay from the state that a tracker would start with. @throws DamageError @throws UnknownCommandError */
 export function replayLatest(archive: Archive, sha256: Sha256): Replay {
   const { statePath, snapshots, history } = archive;
   const copy = statePath === null ? null : archive.scratch((path) => copyStateFile(statePath, path));
@@ -98,7 +99,7 @@ function replayOnto(archive: Archive, file: StateFile, startChain: Uint8Array, m
   };
 }
 
-/** Whether a state was made from this log, and the log goes on from it. */
+/** Reports whether a state was built from this log, and the log continues from it. */
 export function fitsLog({ log, snapshots }: Tables, position: Position | null): boolean {
   if (position === null) return false;
   const { index } = position.meta;
@@ -138,7 +139,11 @@ export function* applyRows(
   }
 }
 
-/** Checksums and chain of rows that are not applied: `from` … `to`. @returns the chain at `to`. @throws DamageError */
+/**
+ * Verifies the checksums and chain of rows `from` … `to` without applying them.
+ * @returns the chain hash at `to`.
+ * @throws DamageError
+ */
 export function verifyRows(log: EventLog, chain: Uint8Array, from: number, to: number): Uint8Array {
   let next = from;
   let previous = chain;
@@ -150,7 +155,7 @@ export function verifyRows(log: EventLog, chain: Uint8Array, from: number, to: n
   return previous;
 }
 
-/** Checksums, chain and manifests of the stored history through `to`, without applying it. @throws DamageError */
+/** Verifies the checksums, chain and manifests of the history through `to`, without applying it. @throws DamageError */
 export function verifyHistory({ history, log }: Pick<Archive, 'history' | 'log'>, to: number): void {
   let next = history.first();
   // The row before a shortened history is gone, so its first row has only its checksum.
@@ -170,8 +175,9 @@ function verifyNext(row: EntryRow, index: number, previous: Uint8Array): Uint8Ar
 }
 
 /**
- * The state of a stored Raft snapshot; with null, the empty one.
- * @param open makes the file, which `fill` writes unless it is to be empty. @throws DamageError
+ * Opens the state of a stored Raft snapshot, or an empty state for null.
+ * @param open creates the file, which `fill` writes unless it is to be empty.
+ * @throws DamageError
  */
 export function restoreSnapshot(
   tables: Tables,

@@ -52,13 +52,16 @@ type Mode = 'durable' | 'scratch' | 'read';
 
 export class StateFile {
   readonly path: string;
-  /** Replaced by a save that fails. */
+  /** The state. A failed save replaces this object. */
   state: State;
   /** Null for a state that is still being built. */
   position: Position | null;
   readonly #db: Db;
   readonly #isScratch: boolean;
-  /** Closing any descriptor of a file ends the process's locks on it, so this one stays open as long as the database. */
+  /**
+   * The descriptor for reading images. It stays open with the database, since closing any descriptor drops the
+   * process's locks.
+   */
   #fd: number | null = null;
   #frozen: { readonly position: Position; readonly size: number; users: number } | null = null;
   #onClose = (): void => {};
@@ -81,7 +84,7 @@ export class StateFile {
     }
   }
 
-  /** A temporary state. @param fill writes the file; without it the state is empty. */
+  /** Creates a temporary state file. @param fill writes the file; without it the state is empty. */
   static scratch(fill?: (path: string) => void): StateFile {
     let directory: string | undefined;
     const remove = (): void => void (directory && rmSync(directory, { recursive: true, force: true }));
@@ -91,7 +94,7 @@ export class StateFile {
       fill?.(path);
       const file = new StateFile(path, 'scratch', fill === undefined);
       try {
-        remove(); // so that no end of the process leaves it behind
+        remove(); // unlink it now, so that a crash cannot leave it behind
       } catch {
         file.#onClose = remove; // Windows keeps an open file
       }
@@ -120,8 +123,8 @@ export class StateFile {
   }
 
   /**
-   * Rewrites a file of release 0.4.0 that has free pages: such a file cannot give them back one by one, and they hold deleted rows.
-   * Nothing may have been applied yet. Without room for that, the file stays as it is.
+   * Vacuums a file of release 0.4.0 that has free pages, which hold deleted rows and cannot be released incrementally.
+   * Call it before applying anything. Without enough disk space, the file stays as it is.
    */
   compactOnce(): void {
     if (!asStateDamage(() => this.#number('auto_vacuum') === AUTO_VACUUM_NONE && this.#number('freelist_count') > 0))
@@ -164,8 +167,9 @@ export class StateFile {
   }
 
   /**
-   * The saved state as the bytes of one file. Unless it is frozen already, nothing may have been applied since the save.
-   * @returns null while a reader or a full disk keeps the WAL from being copied.
+   * Freezes the saved file and returns its image. Unless it is frozen already, nothing may have been applied since the
+   * save.
+   * @returns null while a reader or a full disk prevents a WAL checkpoint.
    */
   freeze(): Image | null {
     if (this.#frozen === null) {
@@ -198,8 +202,9 @@ export class StateFile {
   }
 
   /**
-   * Closes a saved state, so that its one file can be renamed. `close` alone leaves the WAL behind on a full disk, and does not tell.
-   * @returns false when the disk is full.
+   * Checkpoints and closes a saved state, so that its single file can be renamed. `close` alone silently leaves the WAL
+   * behind on a full disk.
+   * @returns false if the disk is full.
    */
   closeWhole(): boolean {
     const isWhole = this.#checkpoint();
@@ -207,7 +212,7 @@ export class StateFile {
     return isWhole;
   }
 
-  /** What was not saved is lost. */
+  /** Closes the file, discarding unsaved changes. */
   close(): void {
     this.#db.close();
     if (this.#fd !== null) closeSync(this.#fd);
@@ -251,7 +256,7 @@ export class StateFile {
   }
 }
 
-/** What the state needs of a connection. */
+/** Adapts a SQLite connection to the state's `Database` interface. */
 export function databaseOf(db: Db): Database {
   return {
     exec: (sql) => void db.exec(sql),
@@ -274,12 +279,12 @@ export function copyStateFile(from: string, to: string): void {
   asStateDamage(() => source.prepare('VACUUM INTO ?').run(to));
 }
 
-/** The file goes first: without its WAL it might be half copied. */
+/** Deletes a state file and its journals. The file goes first, since without its WAL it might be half checkpointed. */
 export function removeStateFile(path: string): void {
   for (const suffix of ['', '-journal', '-wal', '-shm']) rmSync(path + suffix, { force: true });
 }
 
-/** Both files must be closed, and `from` must have no WAL (`closeWhole`). */
+/** Durably replaces one state file with another. Both must be closed, and `from` must have no WAL (`closeWhole`). */
 export function replaceStateFile(from: string, to: string): void {
   removeStateFile(to);
   syncDirectorySync(dirname(to));
@@ -308,7 +313,10 @@ function openFor(mode: 'durable' | 'scratch', path: string, isNew: boolean): Db 
   return db;
 }
 
-/** A failure of the temporary directory must not be blamed on the data, or on the destination of a backup. */
+/**
+ * Attributes an error to the temporary directory where it applies, so that the data or a backup's destination is not
+ * blamed.
+ */
 function explainTemporary(error: unknown): unknown {
   const { code, syscall } = error as NodeJS.ErrnoException;
   const isFull = isDiskFull(error) || code === 'SQLITE_IOERR_WRITE';
@@ -318,7 +326,7 @@ function explainTemporary(error: unknown): unknown {
   return new MtError(isFull ? 'DISK_FULL' : 'PERMISSION', `The temporary directory ${tmpdir()} ${problem}`, suggestion);
 }
 
-/** A tracker can rebuild a damaged state from its log, so it must know which of its two databases SQLite complains about. */
+/** Runs `work`, and converts corruption errors to StateDamageError. Unlike the log, a damaged state can be rebuilt. */
 function asStateDamage<T>(work: () => T): T {
   try {
     return work();

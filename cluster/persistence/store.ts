@@ -1,6 +1,6 @@
-// All that one tracker has promised, in one SQLite file: identity, hard state, log and Raft snapshots. Each batch is one durable
-// transaction. Any write error except a full disk ends the process, because after a failed fsync nobody knows what is on the disk
-// (scenario 37).
+// A tracker's durable Raft data in one SQLite file: identity, hard state, log and Raft snapshots. Each batch is one
+// durable transaction. Any write error except a full disk is fatal, because the disk's contents are unknown after a
+// failed fsync (scenario 37).
 
 import assert from 'node:assert';
 import { existsSync } from 'node:fs';
@@ -23,14 +23,17 @@ import { type Position, STATE_FILE } from './state-file.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
 export const MARK_FILE = 'promised';
-/** The mark has the commit index. This copy serves a database that is moved without it, so it is not written with every batch. */
+/**
+ * Entries between two writes of the commit index to the database. The watermark has the exact index, so this copy
+ * matters only if the database is moved without it.
+ */
 const COMMIT_NOTED_EVERY = 500;
 
 export interface Batch {
   readonly writes: readonly Write[];
   /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
   readonly asReleased?: boolean;
-  /** The received Raft snapshot at that index, which one of the writes installs. */
+  /** Returns the received Raft snapshot at this index, which one of the writes installs. */
   readonly received: (index: Index) => RaftSnapshot | null;
 }
 
@@ -89,18 +92,21 @@ export class Store {
     }
   }
 
-  /** Until this start is recorded, the next one would get the same number, so no Raft message may carry it. */
+  /**
+   * Whether this start's boot counter is durable. Until then the next start would reuse it, so no Raft message may
+   * carry it.
+   */
   get isBootRecorded(): boolean {
     return this.#isBootRecorded;
   }
 
-  /** @returns false when the disk is full. */
+  /** Stores this start's boot counter. Idempotent. @returns false if the disk is full. */
   recordBoot(): boolean {
     this.#isBootRecorded ||= this.#unlessFull(() => this.#records.write('identity', this.#identity));
     return this.#isBootRecorded;
   }
 
-  /** Whether a write failed only for lack of room. */
+  /** Reports whether a write failed only for lack of disk space. */
   isFull(error: unknown): boolean {
     return isDiskFull(error, this.#db.name);
   }
@@ -110,17 +116,17 @@ export class Store {
     return this.#records.read('state_saved')?.index ?? 0;
   }
 
-  /** After a save of the state. It is a lower bound, so it needs no flush. */
+  /** Records the index at which the state was saved. It is a lower bound, so it needs no fsync. */
   noteStateSaved(index: Index): void {
     this.#unlessFull(() => this.transactionUnsynced(() => this.#records.write('state_saved', { index })));
   }
 
-  /** Before the state file is replaced by an earlier one. */
+  /** Clears `stateSavedAt`, before the state file is replaced by an earlier one. */
   forgetStateSaved(): void {
     if (this.stateSavedAt > 0) this.#records.drop('state_saved');
   }
 
-  /** The chain hash at any index of the log or its history; null if that is not here. */
+  /** Returns the chain hash at any index of the log or its history, or null if that is not stored. */
   chainOfHistory(index: Index): Uint8Array | null {
     if (index === 0) return this.log.chainAt(0);
     const known = this.snapshots.all().find(({ meta }) => meta.index === index);
@@ -131,7 +137,7 @@ export class Store {
     return this.#identity;
   }
 
-  /** What this directory is a copy of, until it belongs to a cluster; null when it is none. */
+  /** The origin of a restored backup, until the tracker joins a cluster; otherwise null. */
   get origin(): RecordOf<'origin'> | null {
     return this.#records.read('origin');
   }
@@ -140,12 +146,12 @@ export class Store {
     return this.#hardState;
   }
 
-  /** Known to be committed and durable here. */
+  /** The highest index known to be committed and durable here. */
   get commitIndex(): Index {
     return this.#commitIndex;
   }
 
-  /** The log's last index, without the uncommitted entries at its end that only begin a term. */
+  /** The log's last index, ignoring uncommitted no-op entries at its end. */
   get lastChangeIndex(): Index {
     let index = this.log.lastIndex();
     const isNoop = (): boolean => [...this.log.rows(index, index + 1)].some(({ kind }) => KIND_NAME[kind] === 'noop');
@@ -153,7 +159,7 @@ export class Store {
     return index;
   }
 
-  /** @param index of the newest Raft snapshot, or of a later entry. */
+  /** Returns the term, membership and chain hash at an index, which must not precede the newest Raft snapshot. */
   positionAt(index: Index): Position {
     const config = this.log.configEntries().findLast((entry) => entry.index <= index);
     const { meta } = this.snapshots.newest();
@@ -162,7 +168,7 @@ export class Store {
     return { meta: { index, term: this.log.term(index)!, membership }, chain: this.log.chainAt(index) };
   }
 
-  /** This tracker belongs to a cluster from now on: a founder (with the first configuration), or taken in later (null). */
+  /** Records that this tracker belongs to a cluster. @param founding the founders, or null if it joins later. */
   joinCluster(clusterId: string, founding: readonly Member[] | null): void {
     const origin = this.origin;
     if (origin && origin.cluster_id !== clusterId) throw otherOrigin();
@@ -202,23 +208,26 @@ export class Store {
     }
   }
 
-  /** Before the entries through `commit` are applied, so that a reader of this directory knows every command that was answered. */
+  /**
+   * Records the commit index in the watermark. Call it before applying, so that a reader of this directory sees every
+   * command that got a reply.
+   */
   noteCommit(commit: Index): void {
     if (commit <= this.#commitIndex) return;
     this.#commitIndex = commit;
     this.#promise(this.log.lastIndex());
   }
 
-  /** Before a planned stop: the database alone then has the commit index too. */
+  /** Writes the commit index to the database itself, before a planned stop. */
   storeCommit(): void {
     if (this.#commitIndex <= this.#hardState.commit) return;
-    this.#unlessFull(() => this.#writeHardState(this.#hardState, this.#commitIndex)); // the mark has it anyway
+    this.#unlessFull(() => this.#writeHardState(this.#hardState, this.#commitIndex)); // the watermark has it anyway
   }
 
   /**
-   * The state file is durable at this Raft snapshot.
-   * @param kept the most that stays readable before it, for followers that are a little behind.
-   * @param neededAfter the entries after this index stay readable in any case. It must be in the log.
+   * Records a Raft snapshot at which the state file is durable, and compacts the log.
+   * @param kept the most that stays readable before the snapshot, for followers that are slightly behind.
+   * @param neededAfter the entries after this index always stay readable. It must be in the log.
    */
   completeSnapshot(
     snapshot: RaftSnapshot,
@@ -240,7 +249,7 @@ export class Store {
     }
   }
 
-  /** A durable transaction of the caller's own, such as chunks of a Raft snapshot. */
+  /** Runs `work` in a durable transaction, for example to store a Raft snapshot's chunks. */
   transaction<T>(work: () => T): T {
     return this.#db.transaction(work)();
   }
@@ -265,7 +274,9 @@ export class Store {
     this.#records.write('removed', { cluster_id });
   }
 
-  /** A quota in SQLite pages, for the log and for a received state file each: beyond it the disk counts as full. */
+  /**
+   * Sets a quota in SQLite pages, for the log and for a received state file each. Beyond it the disk counts as full.
+   */
   limitPages(pages: number): void {
     this.bytesMax = pages * (this.#db.pragma('page_size', { simple: true }) as number);
     this.#db.pragma(`max_page_count = ${pages}`);
@@ -276,7 +287,7 @@ export class Store {
     this.#db.close();
   }
 
-  /** @returns false when the disk is full. */
+  /** Runs a write, and returns false if the disk is full. */
   #unlessFull(write: () => void): boolean {
     try {
       write();
@@ -301,8 +312,9 @@ export class Store {
   }
 
   /**
-   * Truncation lowers the durable mark, which must be flushed first. A crash in between would otherwise leave a log
-   * that is shorter than the mark, which looks like damage. @returns false when the disk is full.
+   * Lowers and syncs the watermark before a truncation. Otherwise a crash could leave a log that is shorter than the
+   * watermark, which looks like damage.
+   * @returns false if the disk is full.
    */
   #promiseLess(writes: readonly Write[]): boolean {
     let end = this.log.lastIndex();
@@ -316,13 +328,16 @@ export class Store {
     return true;
   }
 
-  /** Marks that the log is durable through `index`, and so is the hard state. A mark that finds no room stays as it was. */
+  /**
+   * Records in the watermark that the hard state and the log through `index` are durable. On a full disk it returns
+   * false, and the watermark is unchanged.
+   */
   #promise(index: Index): boolean {
     const { term: hardTerm, vote } = this.#hardState;
     return this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
   }
 
-  /** @throws DamageError when something that was promised is not there any more. */
+  /** Throws DamageError if the log or the vote is behind the watermark. */
   #checkMark({ index, term, hardTerm, vote }: Promised): void {
     if (this.log.lastIndex() < index) {
       throw new DamageError(`the log ends at ${this.log.lastIndex()}, but ${index} was promised`);

@@ -62,11 +62,15 @@ export interface TrackerArguments {
   readonly atLogin: boolean | null;
   /** Arguments that start the same tracker from any directory, without the variables of this shell. */
   readonly restartArgs: readonly string[];
-  /** What --print-config shows; null: it was not asked for. */
+  /** The output of --print-config; null without that flag. */
   readonly config: string | null;
 }
 
-/** @throws MtError USAGE or INVALID_ARGUMENT saying which argument and why; PATH_NOT_FOUND, PERMISSION of a configuration file. */
+/**
+ * Parses the tracker's flags, environment and configuration file.
+ * @throws MtError USAGE or INVALID_ARGUMENT, naming the argument; PATH_NOT_FOUND or PERMISSION for a configuration
+ * file.
+ */
 export function parseTrackerArguments(argv: readonly string[], env: NodeJS.ProcessEnv): TrackerArguments {
   const { values, positionals } = parseOptions(argv, {
     ...flagsOf(OPTIONS),
@@ -151,13 +155,13 @@ function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettin
   };
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses the value of --registration; null if absent. @throws MtError INVALID_ARGUMENT */
 export function parseRegistration(text: string | undefined): Registration | null {
   if (text === undefined || text === 'open' || text === 'invited') return text ?? null;
   throw new MtError('INVALID_ARGUMENT', `--registration is open or invited, not "${printable(text)}"`);
 }
 
-/** A tracker number as typed. @throws MtError INVALID_ARGUMENT */
+/** Parses a tracker number. @throws MtError INVALID_ARGUMENT */
 export function parseNumber(text: string): number {
   const number = /^\d{1,9}$/.test(text) ? Number(text) : 0;
   if (number >= 1) return number;
@@ -168,13 +172,13 @@ export function parseNumber(text: string): number {
   );
 }
 
-/** A log index or a count of entries. @throws MtError INVALID_ARGUMENT */
+/** Parses a log index or a count of entries. @throws MtError INVALID_ARGUMENT */
 export function parseIndex(option: string, text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new MtError('INVALID_ARGUMENT', `${option} takes a number of log entries, not "${printable(text)}"`);
 }
 
-/** node:util's parseArgs, with an error of ours. @throws MtError USAGE */
+/** Runs node:util's parseArgs, and converts its errors. @throws MtError USAGE */
 export function parseOptions<const O extends ParseArgsOptionsConfig>(argv: readonly string[], options: O) {
   try {
     return parseArgs({ args: joinUnits(argv, (option) => SIZE_OPTIONS.has(option)), allowPositionals: true, options });

@@ -1,4 +1,5 @@
-// mt-trackerd --at-login and --no-at-login: makes the system start this tracker whenever its user logs in, or ends that.
+// mt-trackerd --at-login and --no-at-login: installs or removes the entry that starts this tracker when its user logs
+// in.
 
 import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
@@ -10,7 +11,7 @@ import {
 } from '../../codec/system/desktop/autostart.ts';
 import type { TrackerArguments } from './arguments.ts';
 
-/** @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */
+/** Installs the autostart entry. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */
 export function startAtLogin(args: TrackerArguments, env: NodeJS.ProcessEnv): void {
   const words = [...(IS_SINGLE ? ['trackerd'] : []), ...args.restartArgs];
   const { place, warning } = installAutostart(
@@ -22,7 +23,7 @@ export function startAtLogin(args: TrackerArguments, env: NodeJS.ProcessEnv): vo
   if (warning) process.stderr.write(`Warning: ${warning}\n`);
 }
 
-/** @throws MtError PERMISSION */
+/** Removes the autostart entry. @throws MtError PERMISSION */
 export function stopAtLogin(args: TrackerArguments, env: NodeJS.ProcessEnv): void {
   const wasThere = removeAutostart(nameOf(args, env), env);
   process.stdout.write(

@@ -25,9 +25,10 @@ import { type ClusterKey, clusterKeyOf } from '../node/transport/tls.ts';
 import { hasData, readLastStart } from './last-start.ts';
 
 /**
- * The key of the cluster that `info` describes.
- * @throws MtError PERMISSION when others may read it, PATH_NOT_FOUND when there is none off loopback or beside existing data, UNTRUSTED_CLUSTER when the
- * tracker file pins another one, INVALID_ARGUMENT when it is no key or is inside the data directory.
+ * Loads the cluster key, creating it for a new cluster on loopback.
+ * @throws MtError PERMISSION if others may read it, PATH_NOT_FOUND if it is missing and may not be created,
+ * UNTRUSTED_CLUSTER if the tracker file pins another key, INVALID_ARGUMENT if it is no key or is inside the data
+ * directory.
  */
 export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string): ClusterKey {
   requireKeyOutside(path, dataDir);
@@ -47,7 +48,7 @@ export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string)
   return trustedKey(path, pem, info);
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Throws INVALID_ARGUMENT if the key file is inside the data directory. */
 export function requireKeyOutside(path: string, dataDir: string): void {
   if (relative(dataDir, path).startsWith('..')) return;
   throw new MtError(
@@ -57,7 +58,10 @@ export function requireKeyOutside(path: string, dataDir: string): void {
   );
 }
 
-/** Daemons have pinned the key that this data was served with, so a new one would lock them all out. @throws MtError PATH_NOT_FOUND */
+/**
+ * Throws PATH_NOT_FOUND if there is data but no key. Daemons have pinned the old key, so a new one would lock them all
+ * out.
+ */
 export function requireNoDataWithoutKey(path: string, dataDir: string): void {
   if (!hasData(dataDir) || existsSync(path)) return;
   const last = readLastStart(dataDir)?.key_path;
@@ -70,12 +74,15 @@ export function requireNoDataWithoutKey(path: string, dataDir: string): void {
   );
 }
 
-/** @throws MtError INVALID_ARGUMENT if the text is not a key file. */
+/**
+ * Returns the fingerprints of the keys in a key file's text.
+ * @throws MtError INVALID_ARGUMENT if it is not a key file.
+ */
 export function fingerprintsOfPem(pem: string): string[] {
   return parseClusterKeyPem(pem).map(fingerprintOf);
 }
 
-/** Whether two lists of fingerprints have one in common, as those before and during a rotation do. */
+/** Reports whether two lists of fingerprints overlap, as those before and during a rotation do. */
 export function sharesKey(some: readonly string[], others: readonly string[]): boolean {
   return some.some((fingerprint) => others.includes(fingerprint));
 }
@@ -140,7 +147,10 @@ export function writeClusterKey(path: string, pem: string): boolean {
   }
 }
 
-/** Null when there is no such file. @throws MtError PERMISSION when anyone but its owner may read it. */
+/**
+ * Returns a key file's text, or null if it does not exist.
+ * @throws MtError PERMISSION if anyone but its owner may read it.
+ */
 export function readKeyFile(path: string): string | null {
   try {
     if (isKeyOpenToOthers(path)) {

@@ -1,4 +1,4 @@
-// Opens the data directory of a tracker. If another tracker already uses it, the error says how to start a second one.
+// Opens and locks a tracker's data directory. If another tracker uses it, the error explains how to start a second one.
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { holdPrivateDir } from '../../codec/service/private-dir.ts';

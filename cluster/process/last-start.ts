@@ -1,5 +1,5 @@
-// The key that a tracker was last started with, recorded in its data directory. The log does not name the key, so only
-// this record lets `backup` find it, and tell it from another cluster's. It holds nothing secret.
+// Records in the data directory which key the tracker last started with. The log does not name the key, so only this
+// lets `backup` find it and distinguish it from another cluster's. The record holds nothing secret.
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
@@ -17,18 +17,18 @@ const lastStartSchema = v.object({
 });
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
-/** @returns null if the tracker has not run since release 0.3.0, or the record is unreadable. */
+/** Returns the record, or null if it is unreadable or the tracker has not run since release 0.3.0. */
 export function readLastStart(dataDir: string): LastStart | null {
   return orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(join(dataDir, LAST_START_FILE), 'utf8'))));
 }
 
-/** @throws the system's error. */
+/** Writes the record if it has changed. @throws the system's error. */
 export function recordStart(dataDir: string, start: LastStart): void {
   const text = JSON.stringify(start);
   if (text !== JSON.stringify(readLastStart(dataDir))) replaceFileSync(join(dataDir, LAST_START_FILE), `${text}\n`);
 }
 
-/** Whether a tracker has run in this directory, or a backup was put there. */
+/** Reports whether a tracker has run in this directory, or a backup was restored there. */
 export function hasData(dataDir: string): boolean {
   // Taking the directory's lock reports why it cannot be used.
   return orNull(() => statSync(join(dataDir, DATABASE_FILE)).size > 0) ?? false;

@@ -54,7 +54,10 @@ export function writeOwnInfo(
   writeInfo(path, addresses, fingerprint);
 }
 
-/** Ends the file of this user's daemons with the address at which the tracker listens now, which may have changed since it was founded. */
+/**
+ * Rewrites the local daemons' tracker file, with the tracker's current listening address last. That may have changed
+ * since the founding.
+ */
 export function noteLocalAddress(info: TrackerInfo, bound: Address, env: NodeJS.ProcessEnv): void {
   const local = isWildcard(bound.host) ? { host: '127.0.0.1', port: bound.port } : bound;
   const others = info.addresses.filter((address) => formatAddress(address) !== formatAddress(local));
@@ -72,14 +75,16 @@ function writeInfo(path: string, addresses: readonly Address[], ...fingerprints:
   }
 }
 
-/** Listens on all interfaces, since this computer's address may change, and local daemons use loopback. */
+/**
+ * Returns the wildcard address to listen on, since this computer's address may change, and local daemons use loopback.
+ */
 export async function everywhere({ addresses }: TrackerInfo): Promise<Address> {
   const dualStack = { host: '::', port: addresses[0]!.port };
   // IPv6 may be turned off.
   return (await isFree(dualStack)) ? dualStack : { ...dualStack, host: ANY_HOST };
 }
 
-/** The instructions for a new tracker: the next steps, and how to add two more. */
+/** Returns the instructions for a new tracker: the next steps, and how to add two more. */
 export function whatNext(
   { trackerInfoFile, clusterKey, atLogin }: TrackerArguments,
   { addresses }: TrackerInfo,
@@ -120,7 +125,7 @@ export function whatNext(
   ].join('\n')}\n`;
 }
 
-/** The first address that others can use, IPv4 before IPv6; loopback without a network. */
+/** Returns the first address that others can use, IPv4 before IPv6; loopback without a network. */
 function ownHost(): string {
   return ownHosts()[0] ?? '127.0.0.1';
 }

@@ -7,7 +7,10 @@ export function defaultDataDir(env: NodeJS.ProcessEnv, number: number): string {
   return join(stateDir(env), `tracker-${number}`);
 }
 
-/** --cluster-key, else MT_CLUSTER_KEY, else `cluster.key` in the state directory: beside the data directories, never in one. */
+/**
+ * Returns the key's path: --cluster-key, else MT_CLUSTER_KEY, else `cluster.key` in the state directory, which is
+ * beside the data directories.
+ */
 export function clusterKeyPath(flag: string | undefined, env: NodeJS.ProcessEnv): string {
   return resolveTypedPath(flag ?? (env.MT_CLUSTER_KEY || join(stateDir(env), 'cluster.key')), env);
 }

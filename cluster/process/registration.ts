@@ -6,14 +6,18 @@ import type { RaftEngine } from '../node/replication/raft-engine.ts';
 import { setRegistration } from '../node/server/admin-server.ts';
 import type { StateEvent } from '../state/log/types.ts';
 
-/** Enough for the first election on a busy computer. */
+/** The timeout for setting the policy: enough for the first election on a busy computer. */
 const APPLY_MS_MAX = 30_000;
 const WARNING =
   'Anybody who reaches this server can create an account, and store files on it. To require an invitation: mt server start --registration invited';
 const PASSWORD_ONLY =
   'A password alone opens an account that has no authenticator app. To require a second factor: mt trackerd limits --second-factor required';
 
-/** @param wanted null: the cluster keeps its policy. @throws MtError NO_QUORUM, DISK_FULL … */
+/**
+ * Sets the registration policy, and reports the initial warnings.
+ * @param wanted null keeps the cluster's policy.
+ * @throws MtError NO_QUORUM, DISK_FULL …
+ */
 export async function beginRegistration(engine: RaftEngine, wanted: Registration | null): Promise<void> {
   if (wanted) await setRegistration({ engine, state: () => engine.state }, wanted, APPLY_MS_MAX);
   report(engine.state.policy.byInvitation);

@@ -1,4 +1,5 @@
-// What a tracker does for `mt server`: it reports when a backup is due and which groups are stored, offers the tunnel, and tells members the server's public address.
+// What a tracker does for `mt server`: it reports when a backup is due and which groups are stored, offers the tunnel,
+// and advertises the server's public address.
 
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
@@ -12,7 +13,10 @@ import type { StateEvent } from '../state/log/types.ts';
 import type { State } from '../state/model/state.ts';
 import { storedOf } from '../state/queries/store-queries.ts';
 
-/** A restore of an earlier backup would return access that these withdraw, or lock out the people whom they admit. */
+/**
+ * The events that make a backup due. Restoring an earlier backup would bring back revoked access, or lock out new
+ * people.
+ */
 const ACCESS_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'password_changed',
   'operator_changed',
@@ -45,7 +49,7 @@ export function changesAccess(event: StateEvent): boolean {
   return event.type === 'session_ended' ? event.reason !== 'renewed' : ACCESS_EVENTS.has(event.type);
 }
 
-/** After these, a team group may be stored or wait that did not before, or the last operator may be gone. */
+/** The events that may change a team group's store status, or whether there is an operator. */
 const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'operator_changed',
   'user_suspended',
@@ -58,12 +62,15 @@ const REPORTED_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'session_ended',
   'upgraded',
 ]);
-/** The supervisor keeps the report in its memory. */
+/** The most groups in each list of a report, which the supervisor keeps in memory. */
 const TEAM_GROUPS_REPORTED_MAX = 1_000;
 const NO_OPERATOR =
   "No account is an operator, so nobody is told of the server's warnings. To choose one: mt trackerd users operator <user_id>";
 
-/** Tells the supervisor which team groups are stored and which wait, and whether there is an operator, so that its status needs no tracker. */
+/**
+ * Reports to the supervisor which team groups are stored or waiting, and whether there is an operator, so that its
+ * status needs no tracker.
+ */
 export class StateReporter {
   readonly #state: () => State | undefined;
   #told = '';
@@ -97,7 +104,7 @@ export class StateReporter {
   }
 }
 
-/** @param listen the tracker's address. */
+/** Returns the tracker's extra configuration under `mt server`. @param listen the tracker's address. */
 export function asServer(
   listen: Address,
 ): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health'> {
@@ -110,7 +117,10 @@ export function asServer(
   };
 }
 
-/** Somebody who binds the tracker to one address, such as a VPN's, means to keep others from it. */
+/**
+ * Reports whether to offer the tunnel. It is off by default for a tracker bound to one address, such as a VPN's, which
+ * is meant to keep others out.
+ */
 export function offersTunnel(listen: Address, env: NodeJS.ProcessEnv): boolean {
   return env[TUNNEL_VARIABLE] ? env[TUNNEL_VARIABLE] === 'true' : isWildcard(listen.host);
 }
@@ -120,8 +130,8 @@ function reportAccessChanges(events: readonly StateEvent[]): void {
 }
 
 /**
- * Where members reach this tracker now, which may differ from the address that it was founded with. The gateway runs on the same computer,
- * so the host of its address is the server's public one.
+ * Returns where members reach this tracker now, which may differ from its founding address. The gateway runs on the
+ * same computer, so its URL has the server's public host.
  */
 function publicAddresses(listen: Address, gatewayUrl: string | null, hasTunnel: boolean): Address[] {
   const bound = isWildcard(listen.host) ? [] : [listen];

@@ -7,7 +7,11 @@ import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 
-/** @param shown as typed, for messages. @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_TRACKER_INFO */
+/**
+ * Reads and parses a tracker file.
+ * @param shown the path as typed, for messages.
+ * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_TRACKER_INFO
+ */
 export function readTrackerInfo(path: string, shown: string): TrackerInfo {
   let text: string;
   try {
@@ -47,7 +51,10 @@ export function extendTrackerInfo(path: string, roster: readonly TrackerAt[]): b
   }
 }
 
-/** At a position, not at the end: programs that share the file then write the same bytes to the same place. */
+/**
+ * Writes at a fixed position instead of appending, so that programs that share the file write the same bytes to the
+ * same place.
+ */
 function writeAt(path: string, bytes: Buffer, position: number): void {
   using file = openDescriptor(path, 'r+');
   if (writeSync(file.fd, bytes, 0, bytes.length, position) < bytes.length) {

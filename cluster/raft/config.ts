@@ -1,11 +1,9 @@
-/**
- * Refuses a configuration that cannot work, in words an operator understands. The core starts with a checked one only.
- */
+/** Validates the core's configuration before it starts, with readable messages. */
 import type { RaftConfig } from './types.ts';
 
 /**
- * A heartbeat may be lost and the next one late, and the answer takes a round trip: with less room than this, a healthy
- * leader is replaced again and again (scenario 6).
+ * The least ratio of the election timeout to a heartbeat plus a round trip. One heartbeat may be lost and the next
+ * late, so with less a healthy leader is replaced again and again (scenario 6).
  */
 const ELECTION_OVER_CONTACT_MIN = 3;
 
@@ -27,7 +25,7 @@ const AT_LEAST_ONE = [
   'pendingReadsMax',
 ] as const satisfies readonly (keyof RaftConfig)[];
 
-/** Throws RaftConfigError. */
+/** Throws RaftConfigError if a setting is invalid. */
 export function checkConfig(config: RaftConfig): void {
   if (config.id === '') throw new RaftConfigError('id: expected a node id, got an empty string');
   for (const name of AT_LEAST_ONE) {

@@ -81,7 +81,10 @@ import type {
   Write,
 } from './types.ts';
 
-/** Throws RaftConfigError for a setting that cannot work, RaftStartError for a log and state that do not fit together. */
+/**
+ * Creates the consensus core. Throws RaftConfigError for an invalid setting, and RaftStartError if the log and the
+ * state are inconsistent.
+ */
 export function createRaft(config: RaftConfig, initial: InitialState, log: LogReader): Raft {
   return new RaftCore(new RaftState(config, initial, log));
 }
@@ -189,8 +192,8 @@ function onDisk(s: RaftState, full: boolean): void {
 }
 
 /**
- * A leader that cannot write keeps serving reads while no other node could be elected: if it is the only voter, or if
- * so many disks are full that the rest is no majority (a node that cannot write cannot vote).
+ * Hands over leadership from a full disk, if another node could be elected. A sole voter stays to serve reads, as does
+ * a leader whose writable voters are no majority, since a node that cannot write cannot vote.
  */
 function handOverWhenFull(s: RaftState): void {
   const transferee = bestTransferee(s);
@@ -215,7 +218,10 @@ function tick(s: RaftState): void {
   }
 }
 
-/** Compares terms before anything else: a later one ends the present, an earlier one is told so. */
+/**
+ * Dispatches a message after comparing terms. A higher term makes this node a follower, and a stale leader is sent the
+ * current term.
+ */
 function onMessage(s: RaftState, m: Message): void {
   if (m.to !== s.id) return;
   if (m.type === 'request_vote') return onRequestVote(s, m);
@@ -247,7 +253,7 @@ function onMessage(s: RaftState, m: Message): void {
   }
 }
 
-/** A leader of an earlier term must learn the later one, or a node that once went ahead could never be led again. */
+/** Sends a stale leader the current term. Otherwise a node whose term ran ahead could never be led again. */
 function onStaleMessage(s: RaftState, m: Message): void {
   if (m.type !== 'append' && m.type !== 'heartbeat' && m.type !== 'install_snapshot') return;
   const { boot } = s.config;
@@ -272,7 +278,7 @@ function onApplied(s: RaftState, upTo: Index): void {
   s.applied = Math.max(s.applied, upTo);
 }
 
-/** Everything that is done once per step, however many inputs it had. */
+/** Does the work that runs once per step, however many inputs it had. */
 function settle(s: RaftState): void {
   retryHeldSnapshot(s);
   if (s.role === 'leader') {
@@ -280,7 +286,7 @@ function settle(s: RaftState): void {
     runReadRounds(s);
     runTransfer(s);
     replicate(s);
-    // Not before the change is committed, and the others have been told (thesis §4.2.2, scenario 27).
+    // Step down only once the change is committed and the commit index was sent (thesis §4.2.2, scenario 27).
     if (!s.isVoter && s.memberships.currentIndex <= s.commit) relinquish(s, 'no longer a voter');
   } else {
     askLeader(s);
@@ -301,7 +307,10 @@ function takeWrite(s: RaftState): Write | null {
   return { id: s.lastWriteId, hardState: changed ? hardState : null, snapshot, truncateFrom, append };
 }
 
-/** Only what is durable here as well: state never runs ahead of the log that explains it (scenario 40). */
+/**
+ * Returns the next range to apply. It must be locally durable too, so the state never runs ahead of the log (scenario
+ * 40).
+ */
 function takeCommit(s: RaftState): Output['commit'] {
   const hi = Math.min(s.commit, s.log.stable);
   if (s.heldSnapshot !== null || hi <= s.handedOut) return null;

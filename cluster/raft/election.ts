@@ -1,10 +1,10 @@
 /**
- * Elections: when to campaign, whom to vote for, when a campaign is won. Every campaign but one that the leader itself asked
- * for begins with a pre-vote, so a node that was cut off disturbs nobody when it comes back (scenario 4). Owns no timer: ticks
- * are counted here, their length is the driver's.
+ * Elections: when to campaign, whom to vote for, and when a campaign is won. Except in a leadership transfer, a
+ * campaign begins with a pre-vote, so a node that was partitioned disturbs nobody when it returns (scenario 4). Time is
+ * counted in the driver's ticks.
  *
- * A vote, and the request for one, leave only when term, vote and log are durable: a candidate that forgot its own request
- * could otherwise repeat it in the same term with a shorter log and collect the rest of a majority.
+ * Votes and vote requests are sent only once the term, the vote and the log are durable. A candidate that forgot its
+ * own request could otherwise repeat it in the same term with a shorter log, and collect the rest of a majority.
  */
 import type { RequestVote, RequestVoteReply } from './messages.ts';
 import { voteResult } from './quorum.ts';
@@ -12,10 +12,12 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { RaftState } from './state.ts';
 import type { HardState, NodeId } from './types.ts';
 
-/** How soon, in heartbeats, the followers of a lost leader campaign: drawn at random, so that they rarely collide. */
+/**
+ * The followers of a lost leader campaign within this many heartbeats, at a random time so that they rarely collide.
+ */
 const SUSPECT_HEARTBEATS = 2;
 
-/** One tick of anyone but a leader. */
+/** Advances a non-leader's election timer by one tick, and campaigns when it expires. */
 export function tickElection(s: RaftState): void {
   s.silentTicks++;
   if (s.silentTicks < s.timeoutTicks) return;
@@ -23,19 +25,21 @@ export function tickElection(s: RaftState): void {
   else if (s.role !== 'follower' || s.leader !== null) becomeFollower(s, s.term, null, 'unable to campaign');
 }
 
-/** As if the election timeout had passed; nothing if this node may not lead. */
+/** Campaigns as if the election timeout had passed, unless this node may not lead. */
 export function campaignNow(s: RaftState): void {
   if (s.role !== 'leader' && isElectable(s)) campaign(s, false);
 }
 
-/** The leader hands over: no pre-vote, and no lease stands against it (thesis §3.10). */
+/**
+ * Campaigns at once for a leadership transfer, skipping the pre-vote and overriding the voters' leases (thesis §3.10).
+ */
 export function onTimeoutNow(s: RaftState): void {
   if (s.role !== 'leader' && isElectable(s)) campaign(s, true);
 }
 
 /**
- * The link to `node` broke. A follower does not wait out its timeout for a leader that is probably dead; its pre-vote fails
- * while the others still hear that leader, so one bad link changes nothing (scenario 5).
+ * Shortens the election timeout if the connection to the leader broke. The pre-vote fails while the others still
+ * receive that leader's heartbeats, so one bad connection changes nothing (scenario 5).
  */
 export function suspect(s: RaftState, node: NodeId): void {
   if (s.role !== 'follower' || s.leader !== node || s.leaderSuspected) return;
@@ -44,7 +48,10 @@ export function suspect(s: RaftState, node: NodeId): void {
   s.timeoutTicks = Math.min(s.timeoutTicks, soon);
 }
 
-/** A follower goes on waiting for a busy leader, and a leader goes on counting a busy follower toward its quorum. */
+/**
+ * Handles a busy signal: a follower keeps waiting for its leader, and a leader keeps counting the follower toward its
+ * quorum.
+ */
 export function onBusy(s: RaftState, node: NodeId): void {
   if (s.role === 'follower' && s.leader === node && !s.leaderSuspected) s.silentTicks = 0;
   const peer = s.peers.get(node);
@@ -79,7 +86,10 @@ function requestVotes(s: RaftState, transfer: boolean): void {
   }
 }
 
-/** Called before terms are compared: a request alone never makes a node leave a leader that it hears. */
+/**
+ * Handles a vote request. It runs before terms are compared, so a request alone never makes a node leave an active
+ * leader.
+ */
 export function onRequestVote(s: RaftState, m: RequestVote): void {
   if (m.pre) {
     answerPreVote(s, m);
@@ -101,7 +111,7 @@ export function onRequestVote(s: RaftState, m: RequestVote): void {
 function answerPreVote(s: RaftState, m: RequestVote): void {
   let granted = m.term > s.term && !s.diskFull && !hasLease(s) && isUpToDate(s, m);
   if (granted && s.role === 'pre_candidate') {
-    // Two that ask at the same time would both go on and split the votes: with equal logs the greater id goes first.
+    // Two simultaneous pre-candidates would split the vote, so with equal logs the greater id goes first.
     const isEqual = m.lastTerm === s.log.lastTerm && m.lastIndex === s.log.last;
     if (isEqual && s.id > m.from && s.silentTicks < s.config.heartbeatTicks + s.roundTripTicks) granted = false;
     else becomeFollower(s, s.term, null, '');
@@ -114,19 +124,19 @@ function voteReply(s: RaftState, m: RequestVote, granted: boolean): RequestVoteR
   return { type: 'request_vote_reply', from: s.id, to: m.from, term, pre: m.pre, granted };
 }
 
-/** A leader was heard within the shortest election timeout: nobody else can have a reason to lead. */
+/** Reports whether a leader was active within the shortest election timeout, so that no election is needed. */
 function hasLease(s: RaftState): boolean {
   if (s.role === 'leader') return true;
   return s.leader !== null && s.silentTicks < s.electionTicks && !s.leaderSuspected;
 }
 
-/** Raft §5.4.1: the later last term wins, then the longer log (scenario 3). */
+/** Reports whether the candidate's log is at least as new: by last term, then by length (Raft §5.4.1, scenario 3). */
 function isUpToDate(s: RaftState, m: RequestVote): boolean {
   if (m.lastTerm !== s.log.lastTerm) return m.lastTerm > s.log.lastTerm;
   return m.lastIndex >= s.log.last;
 }
 
-/** Terms have been compared: the reply belongs to this term, or to a pre-vote. */
+/** Counts a vote. Terms are already compared, so the reply belongs to this term or to a pre-vote. */
 export function onRequestVoteReply(s: RaftState, m: RequestVoteReply): void {
   const asked = m.pre ? s.role === 'pre_candidate' : s.role === 'candidate';
   if (!asked || s.votes.has(m.from)) return;
@@ -135,7 +145,7 @@ export function onRequestVoteReply(s: RaftState, m: RequestVoteReply): void {
   countVotes(s);
 }
 
-/** The candidate's vote for itself counts like every other: when it is durable (scenario 19). */
+/** Counts the candidate's own vote once it is durable, like any other (scenario 19). */
 export function countOwnVote(s: RaftState, durable: HardState): void {
   if (s.role !== 'candidate' || durable.term !== s.term || durable.vote !== s.id) return;
   s.votes.set(s.id, true);

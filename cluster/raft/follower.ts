@@ -1,5 +1,6 @@
 /**
- * What a node does with its leader's messages: take entries, cut what conflicts, install a snapshot. What it acknowledges it holds durably: every acknowledgement waits for the write.
+ * Handles the leader's messages: appends entries, truncates conflicts, and installs snapshots. Every acknowledgement
+ * waits until its write is durable.
  */
 import { invariant } from './invariant.ts';
 import { decodeMembership } from './membership.ts';
@@ -8,7 +9,7 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { Entry, Index, NodeId } from './types.ts';
 
-/** The leader of this term speaks: follow it. */
+/** Follows this term's leader, and resets the election timer. */
 function heedLeader(s: RaftState, leader: NodeId): void {
   invariant(s.role !== 'leader', `${leader} and ${s.id} both lead term ${s.term}`);
   invariant(s.leader === null || s.leader === leader, `${leader} and ${s.leader} both lead term ${s.term}`);
@@ -20,7 +21,7 @@ function heedLeader(s: RaftState, leader: NodeId): void {
 
 export function onHeartbeat(s: RaftState, m: Heartbeat): void {
   heedLeader(s, m.from);
-  // Leaves at once: it tells of this moment only, not of anything to be kept.
+  // Sent at once, since it promises nothing durable.
   s.out.sendNow.push({
     type: 'heartbeat_reply',
     from: s.id,
@@ -45,7 +46,7 @@ export function onAppend(s: RaftState, m: Append): void {
   const first = firstNew(s, m.entries);
   if (first < m.entries.length) {
     const fresh = m.entries.slice(first);
-    // No room to write, or a config entry that cannot be read: as if the message had been lost.
+    // With a full disk or an unreadable config entry, act as if the message had been lost.
     if (s.diskFull || fresh.some((entry) => entry.kind === 'config' && decodeMembership(entry.data) === null)) return;
     take(s, fresh);
   }
@@ -54,14 +55,14 @@ export function onAppend(s: RaftState, m: Append): void {
   acknowledge(s, m.from, Math.max(matched, s.commit));
 }
 
-/** Position of the first entry that this log does not hold, entries.length if it holds them all (scenario 12). */
+/** Returns the position of the first entry that this log lacks, or entries.length if it has them all (scenario 12). */
 function firstNew(s: RaftState, entries: readonly Entry[]): number {
   for (let at = 0; at < entries.length; at++) {
     const { index, term } = entries[at]!;
     const own = s.log.term(index);
     if (own === term) continue;
     if (index > s.commit) return at;
-    // A purged entry cannot be compared; a committed one that differs is the end of this process (scenario 13).
+    // A purged entry cannot be compared. A committed entry that differs is fatal (scenario 13).
     invariant(own === null, `entry ${index} of term ${term} conflicts with a committed one of term ${own}`);
   }
   return entries.length;
@@ -81,8 +82,8 @@ function take(s: RaftState, entries: readonly Entry[]): void {
 }
 
 /**
- * Says where the logs may still meet: the last index whose term is no later than that of the refused one. Each round then
- * skips a whole term instead of an entry (scenario 18).
+ * Rejects an append, with a hint of where the logs may match: the last index whose term is at most `prevTerm`. Each
+ * round then skips a whole term instead of one entry (scenario 18).
  */
 function refuse(s: RaftState, m: Append): void {
   const hintIndex = s.log.lastIndexUpToTerm(Math.min(m.prevIndex, s.log.last), m.prevTerm, s.commit + 1);
@@ -113,7 +114,7 @@ function acknowledge(s: RaftState, to: NodeId, index: Index): void {
   });
 }
 
-/** The whole snapshot is here, verified, and held by the driver (scenarios 20 to 22). */
+/** Handles a snapshot that the driver has fully received and verified (scenarios 20 to 22). */
 export function onInstallSnapshot(s: RaftState, m: InstallSnapshot): void {
   heedLeader(s, m.from);
   considerSnapshot(s, m);
@@ -143,7 +144,7 @@ function considerSnapshot(s: RaftState, m: InstallSnapshot): void {
   acknowledge(s, m.from, index);
 }
 
-/** The apply that a received snapshot waited for may have ended. */
+/** Reconsiders a deferred snapshot once the apply that blocked it has finished. */
 export function retryHeldSnapshot(s: RaftState): void {
   const held = s.heldSnapshot;
   if (held === null || s.applied < s.handedOut) return;

@@ -17,7 +17,7 @@ import type { Entry, Index, LogReader, SnapshotMeta, Term } from './types.ts';
 /** What an entry costs in memory beside its data, roughly. */
 const ENTRY_OVERHEAD_BYTES = 128;
 
-/** Marks where a write ended, to be handed back when it is durable. */
+/** The log position at which a write ended, to be handed back when it is durable. */
 export interface WriteMark {
   readonly epoch: number;
   readonly index: Index;
@@ -57,12 +57,12 @@ export class RaftLog {
     return Math.max(this.#reader.firstIndex(), this.#anchor.index + 1);
   }
 
-  /** The entry can be had, or is the next one to come. */
+  /** Reports whether the entry at this index is not purged. */
   isReadable(index: Index): boolean {
     return index >= this.#cacheFirst || index >= this.firstIndex();
   }
 
-  /** Null when the index lies beyond the end or was purged. */
+  /** Returns the term at an index, or null if that is beyond the end or purged. */
   term(index: Index): Term | null {
     if (index > this.last || index < 0) return null;
     if (index === this.last) return this.lastTerm;
@@ -71,7 +71,7 @@ export class RaftLog {
     return this.#reader.term(index);
   }
 
-  /** Entries lo..hi-1, at least one, stopping before maxBytes of sizeBytes are exceeded. */
+  /** Returns entries lo..hi-1, up to maxBytes of sizeBytes but at least one. */
   entries(lo: Index, hi: Index, maxBytes: number): readonly Entry[] {
     invariant(lo < hi && hi <= this.last + 1, `entries ${lo}..${hi} of a log that ends at ${this.last}`);
     if (lo < this.#cacheFirst) {
@@ -120,7 +120,7 @@ export class RaftLog {
     this.#epoch++;
   }
 
-  /** The state at `snapshot` takes the place of everything: of the log only what follows it will be kept. */
+  /** Replaces the whole log with a snapshot. New entries follow its index. */
   installSnapshot(snapshot: SnapshotMeta, commit: Index): void {
     this.#anchor = { index: snapshot.index, term: snapshot.term };
     this.#clearCache(snapshot.index + 1);
@@ -132,7 +132,7 @@ export class RaftLog {
     this.#written = snapshot.index;
   }
 
-  /** What must be written next, with the mark to return when it is durable. */
+  /** Returns the truncation and the entries to write next, and counts them as written. */
   takeUnwritten(): { truncateFrom: Index | null; append: readonly Entry[] } {
     const append = this.last > this.#written ? this.entries(this.#written + 1, this.last + 1, Number.MAX_VALUE) : [];
     const truncateFrom = this.#pendingTruncate;
@@ -145,7 +145,7 @@ export class RaftLog {
     return { epoch: this.#epoch, index: this.last, term: this.lastTerm };
   }
 
-  /** Everything up to `mark` is durable, unless the log was cut since: then a later write's report will say so. */
+  /** Records that a write is durable. It is ignored if the log was truncated since, which a later write covers. */
   persisted(mark: WriteMark): void {
     if (mark.epoch !== this.#epoch) return;
     const term = this.term(mark.index);
@@ -155,8 +155,8 @@ export class RaftLog {
   }
 
   /**
-   * The largest index in floor..from whose term is <= `term`, or floor-1 when there is none. Terms never fall along a log,
-   * so this halves the range instead of walking it (scenario 18).
+   * Returns the largest index in floor..from whose term is <= `term`, or floor-1 if there is none. Terms never fall
+   * along a log, so this is a binary search (scenario 18).
    */
   lastIndexUpToTerm(from: Index, term: Term, floor: Index): Index {
     let lo = floor - 1;

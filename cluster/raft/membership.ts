@@ -1,15 +1,18 @@
 /**
- * Who takes part, and since when. Owns the bytes of a config entry, the rules for changing one member at a time, and the
- * short history that lets an uncommitted change be undone when its entry is truncated. Decides nothing about *when* a change
- * may be proposed (proposals.ts does).
+ * Cluster membership: the encoding of a config entry, the rules for changing one member at a time, and the short
+ * history that undoes an uncommitted change when its entry is truncated. proposals.ts decides when a change may be
+ * proposed.
  *
- * A config entry holds the whole new membership, so the newest one in the log is the whole truth (thesis §4.1). Adding or
- * removing one voter at a time keeps every old majority and every new one overlapping; `applyChange` never does more.
+ * A config entry holds the whole new membership, so only the newest in the log matters (thesis §4.1). `applyChange`
+ * adds or removes at most one voter, so every old majority overlaps every new one.
  */
 import { invariant } from './invariant.ts';
 import type { Entry, Index, Membership, MembershipChange, NodeId, NodeInfo } from './types.ts';
 
-/** ASCII JSON: readable in a log dump, the same bytes on every node, and no text encoder is needed to make it. */
+/**
+ * Encodes a membership as ASCII JSON, which is readable in a log dump, is equal on every node, and needs no text
+ * encoder.
+ */
 export function encodeMembership(membership: Membership): Uint8Array {
   const { voters, learners, info } = membership;
   const ascii = JSON.stringify({ voters, learners, info }).replace(
@@ -19,7 +22,7 @@ export function encodeMembership(membership: Membership): Uint8Array {
   return Uint8Array.from(ascii, (char) => char.charCodeAt(0));
 }
 
-/** Null when the bytes are not what `encodeMembership` makes: they came over a wire. */
+/** Decodes a membership, or returns null if the bytes, which may come from the network, are invalid. */
 export function decodeMembership(data: Uint8Array): Membership | null {
   let text = '';
   for (const byte of data) text += String.fromCharCode(byte);
@@ -50,7 +53,7 @@ function isIdList(value: unknown): value is NodeId[] {
   return Array.isArray(value) && value.every((id) => typeof id === 'string' && id !== '');
 }
 
-/** The membership after one change, or null when the change makes no sense (see MembershipChange). */
+/** Returns the membership after one change, or null if the change is invalid (see MembershipChange). */
 export function applyChange(now: Membership, change: MembershipChange): Membership | null {
   const { node } = change;
   const isVoter = now.voters.includes(node);
@@ -105,7 +108,7 @@ export class MembershipHistory {
     return this.#dated.at(-1)!.index;
   }
 
-  /** A voter now, or still one should the changes that are not known to be committed be undone. */
+  /** Reports whether the node is a voter now, or would be if uncommitted changes were undone. */
   hasVoter(node: NodeId): boolean {
     return this.#dated.some(({ membership }) => membership.voters.includes(node));
   }
@@ -127,7 +130,7 @@ export class MembershipHistory {
     while (this.#dated.length > 1 && this.#dated[1]!.index <= index) this.#dated.shift();
   }
 
-  /** A snapshot brings its own membership and forgets all others (scenario 22). */
+  /** Replaces the history with a snapshot's membership (scenario 22). */
   reset(index: Index, membership: Membership): void {
     this.#dated = [{ index, membership }];
   }

@@ -1,12 +1,12 @@
 /**
- * What consensus nodes say to each other. Owns the message shapes; never a wire format (codec/cluster/raft-messages.ts checks and
- * encodes them) nor a rule (election.ts, replication.ts, reads.ts, snapshot.ts, transfer.ts).
+ * The types of Raft messages. Their wire format is in codec/cluster/raft-messages.ts, and their rules are in
+ * election.ts, replication.ts, reads.ts, snapshot.ts and transfer.ts.
  *
  * Every message is a plain object with `from`, `to` and the sender's `term` (a pre-vote request and its grant carry the
- * term that *would* start). The transport may lose, repeat, delay and reorder messages: nothing here relies on order.
+ * term that would start). The transport may lose, repeat, delay and reorder messages.
  *
- * `boot` counts the starts of one node. A log can only shrink behind a leader's back across a restart (a damaged file), so
- * an acknowledgement from an earlier boot says nothing about the log of the present one.
+ * `boot` counts a node's starts. A log can shrink without the leader's knowledge only across a restart (a damaged
+ * file), so an acknowledgement from an earlier boot proves nothing about the current log.
  */
 import type { Entry, Index, NodeId, SnapshotMeta, Term } from './types.ts';
 
@@ -16,11 +16,11 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** Candidate → voters. With `pre`, a question without consequences: nobody's term or vote changes (thesis §9.6). */
+/** Candidate → voters. With `pre`, it is a pre-vote, which changes nobody's term or vote (thesis §9.6). */
 export interface RequestVote extends Envelope {
   readonly type: 'request_vote';
   readonly pre: boolean;
-  /** The present leader asked for this election: the voter's lease on that leader does not count (thesis §4.2.3). */
+  /** The current leader requested this election, so the voter's lease on that leader does not apply (thesis §4.2.3). */
   readonly transfer: boolean;
   /** The candidate's last log position, compared by term first, then by index. */
   readonly lastIndex: Index;
@@ -55,7 +55,7 @@ export interface AppendReply extends Envelope {
   readonly hintTerm: Term;
 }
 
-/** Leader → everyone: "I still lead", and the number of the newest read round. Says nothing about the log. */
+/** Leader → all peers: asserts leadership, and carries the newest read round. It has no log position. */
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
   /** Unique within a term, rising; 0 before the first read. */
@@ -83,14 +83,14 @@ export interface TimeoutNow extends Envelope {
   readonly type: 'timeout_now';
 }
 
-/** Follower → leader: a linearizable read waits here. (boot, id) is never used twice, so no old reply fits a new read. */
+/** Follower → leader: requests a read index. (boot, id) is never reused, so an old reply cannot match a new read. */
 export interface ReadRequest extends Envelope {
   readonly type: 'read_request';
   readonly boot: number;
   readonly id: number;
 }
 
-/** Leader → follower: state applied through `index` answers the read; null: refused, ask again. */
+/** Leader → follower: the read may be served once `index` is applied. Null means refused: retry. */
 export interface ReadReply extends Envelope {
   readonly type: 'read_reply';
   readonly boot: number;

@@ -1,14 +1,15 @@
 /**
- * What a leader knows about one other member's log, and how fast it may send to it. Owns the three states and the window of
- * unacknowledged appends; sends nothing itself (replication.ts, snapshot.ts).
+ * A leader's view of one peer's log, with its flow control: three states and a window of unacknowledged appends.
+ * replication.ts and snapshot.ts do the sending.
  *
  *              append accepted              entries purged
  *     probe ───────────────────▶ replicate ───────────────▶ snapshot
- *       ▲                          │ refused, link broken      │ installed: replicate
- *       └──────────────────────────┴──────────────────────────┘ failed: probe
+ *       ▲                          │ refused, disconnected     │ installed: replicate
+ *       └──────────────────────────┴───────────────────────────┘ failed: probe
  *
- * probe: one append at a time until the logs are found to meet. replicate: appends stream ahead of their acknowledgements,
- * limited in messages and bytes. snapshot: nothing but the snapshot; other members are not held up.
+ * - probe: one append at a time, until the logs are found to match.
+ * - replicate: appends are pipelined, limited in messages and bytes.
+ * - snapshot: only the snapshot is sent. Other peers are not held up.
  */
 import type { Index, NodeId, ProgressState } from './types.ts';
 
@@ -25,9 +26,9 @@ export class Progress {
   state: ProgressState = 'probe';
   /** probe: an append is under way. Cleared by its reply, or by a heartbeat's, which shows that the append was lost. */
   probeSent = false;
-  /** Commit index that the newest append told this member. */
+  /** The commit index in the newest append to this member. */
   toldCommit: Index = 0;
-  /** The member's boot; 0: not heard from it yet in this term. */
+  /** The member's boot counter; 0 until its first reply in this term. */
   boot = 0;
   /** Tick of the last reply. */
   contactTick: number;
@@ -35,7 +36,7 @@ export class Progress {
   /** Newest read round that the member acknowledged. */
   round = 0;
   snapshotIndex: Index = 0;
-  /** The stream has ended well: what is left to the member is installing. */
+  /** Whether the snapshot stream has succeeded, so that the member only has to install it. */
   snapshotTaken = false;
   readonly #limits: WindowLimits;
   #inflight: { last: Index; bytes: number }[] = [];
@@ -48,7 +49,7 @@ export class Progress {
     this.#limits = limits;
   }
 
-  /** Nothing may be sent now: wait for a reply. */
+  /** Whether sending must wait for a reply. */
   get paused(): boolean {
     if (this.state === 'probe') return this.probeSent;
     if (this.state === 'snapshot') return true;
@@ -56,7 +57,7 @@ export class Progress {
     return this.#inflight.length >= inflightMessagesMax || this.#inflightBytes >= inflightBytesMax;
   }
 
-  /** An append with entries up to `last` is on its way. */
+  /** Records that an append with entries up to `last` was sent. */
   sent(last: Index, bytes: number): void {
     if (this.state === 'probe') {
       this.probeSent = true;
@@ -93,7 +94,7 @@ export class Progress {
     this.snapshotIndex = index;
   }
 
-  /** The member restarted: what it vouched for before may be gone (scenario 16). */
+  /** Resets the match index after the member has restarted, since acknowledged entries may be gone (scenario 16). */
   restarted(boot: number): void {
     const guess = this.match + 1;
     this.boot = boot;

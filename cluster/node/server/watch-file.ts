@@ -59,13 +59,13 @@ class FileStream implements FileWatcher {
     for (const [fingerprint, user] of this.#known) if (user === userId) this.#changed.set(fingerprint, userId);
   }
 
-  /** A watcher who may restore the file keeps its stream. */
+  /** Handles the file's removal. A watcher of a specific version keeps its stream if it may restore the file. */
   fileRemoved(): void {
     if (this.#isNewest) this.#removed = true;
     else this.#fresh = true;
   }
 
-  /** Tells a watcher of the newest version that it was replaced. */
+  /** Reports a replaced version as removed to a watcher of the newest version, and resets any other watcher. */
   fileReplaced(): void {
     if (this.#isNewest) this.#removed = true;
     else this.#fresh = true;

@@ -11,14 +11,14 @@ import { type Deliverable, Deliveries } from './deliveries.ts';
 export interface FileWatcher extends Deliverable {
   readonly group_id: string;
   readonly file_name: string;
-  /** A daemon came online, went offline or changed. */
+  /** Called when a daemon comes online, goes offline or changes. */
   daemonChanged(fingerprint: string, userId: string): void;
-  /** This user is no member of the group any more, or one of the user's computers was retired. */
+  /** Called when a user leaves the group, or one of the user's computers is retired. */
   memberLeft(userId: string): void;
   fileRemoved(): void;
-  /** Another version is the newest. */
+  /** Called when another version becomes the newest. */
   fileReplaced(): void;
-  /** The state was replaced. */
+  /** Called when the state is replaced. */
   reset(): void;
 }
 
@@ -38,13 +38,13 @@ export type GroupEvent = EventOfType<(typeof GROUP_EVENTS)[number]>;
 
 export interface SessionWatcher extends Deliverable {
   readonly userId: string;
-  /** The events of one command in a group of which the user is a member. */
+  /** Receives one command's events in a group of which the user is a member. */
   onGroupEvents(groupId: string, events: readonly GroupEvent[]): void;
-  /** Such a group lost more files than an event can name. */
+  /** Called when one of the user's groups loses more files than an event can name. */
   onManyRemoved(groupId: string): void;
   onJoined(groupId: string): void;
   onLeft(groupId: string): void;
-  /** Of this user, or of a member of one of the user's groups. */
+  /** Called when a session of this user, or of a member of one of the user's groups, is closed. */
   onSessionEnded(event: EventOfType<'session_ended'>): void;
   reset(): void;
   membersChanged(): void;
@@ -86,17 +86,17 @@ export class WatchHub {
     };
   }
 
-  /** The cluster has other members now. */
+  /** Notifies all session streams that the cluster's trackers have changed. */
   membersChanged(): void {
     this.#tell(this.#byUser.all(), (watcher) => watcher.membersChanged());
   }
 
-  /** The servable part of a daemon's share has changed. */
+  /** Notifies a file's watchers that the servable part of a daemon's share has changed. */
   availabilityChanged(groupId: string, fileName: string, { fingerprint, user }: DaemonParams): void {
     this.#tell(this.#byFile.of(fileKey(groupId, fileName)), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
-  /** A daemon's addresses or presence have changed. */
+  /** Notifies file watchers that a daemon's addresses or presence have changed. */
   reachChanged({ fingerprint, user }: DaemonParams): void {
     this.#tell(this.#filesNear(user.id), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
@@ -186,7 +186,7 @@ export class WatchHub {
     for (const { user } of this.#state().groups.get(groupId)?.membersAndStore() ?? []) yield* this.#byUser.of(user.id);
   }
 
-  /** The watchers of files in the user's groups. */
+  /** Yields the watchers of files in the user's groups. */
   *#filesNear(userId: string): Generator<FileWatcher> {
     for (const { id } of this.#groupsOf(userId)) yield* this.#byGroup.of(id);
   }

@@ -20,7 +20,7 @@ type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 type FileParams = SessionEvent['removed_files'][number];
 type Changed = NonNullable<SessionEvent['changed_files']>[number];
 
-/** As many as fit a frame, with the files that they name. */
+/** Changed groups per event: as many as fit in a frame with the files that they name. */
 const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_LISTED_MAX;
 
 class SessionStream implements SessionWatcher {
@@ -88,7 +88,7 @@ class SessionStream implements SessionWatcher {
     this.#draft().revoked.push({ user_id: this.userId, fingerprint: null, group_id: groupId });
   }
 
-  /** A login that renewed the session keeps its key, so nothing is revoked. */
+  /** Reports a closed session's key as revoked, unless a new login with the same key renewed it. */
   onSessionEnded({ user_id, fingerprint, reason }: Extract<StateEvent, { type: 'session_ended' }>): void {
     if (reason === 'renewed' || (user_id !== this.userId && !this.#sharesGroupWith(user_id))) return;
     this.#draft().revoked.push({ user_id, fingerprint, group_id: null });
@@ -109,7 +109,7 @@ class SessionStream implements SessionWatcher {
     if (!this.#call.emit({ ...quiet, calls: [call] })) this.#end(tooSlow());
   }
 
-  /** Something changed in groups that this daemon keeps. */
+  /** Notifies the daemon of changes in groups that it keeps. */
   keptChanged(groups: readonly ChangedGroup[]): void {
     for (let at = 0; at < groups.length; at += CHANGED_GROUPS_MAX) {
       const changed_groups = groups.slice(at, at + CHANGED_GROUPS_MAX);
@@ -151,8 +151,8 @@ class SessionStream implements SessionWatcher {
   }
 
   /**
-   * All watchers of the group share the row until delivery. Beyond some thousands of rows, a watcher gets a reset and
-   * lists the group itself.
+   * Queues a removed file. All of the group's watchers share the row until delivery. Beyond EVENT_ROWS_MAX, a watcher
+   * gets a reset and lists the group itself.
    */
   #fileRemoved(row: FileParams): void {
     const { removed_files } = this.#draft();

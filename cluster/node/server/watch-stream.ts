@@ -13,7 +13,7 @@ interface OpenStream {
   readonly stop: () => void;
 }
 
-/** The error after which the watcher reconnects and gets a reset. */
+/** Returns the error for a slow reader, which then reconnects and gets a reset. */
 export function tooSlow(): MtError {
   return new MtError('OVERLOADED', 'Events arrive faster than they are read', 'Watch again.');
 }

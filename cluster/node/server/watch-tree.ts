@@ -1,5 +1,5 @@
-// The watch_tree stream: tells a folder that its group has a new revision or new sources. An event carries no changes, so any number of
-// them collapse into one. The stream ends with an error when the watcher's session or membership does.
+// The watch_tree stream notifies a folder that its group has a new revision or new sources. An event carries no
+// changes, so any number of them collapse into one. The stream fails when the watcher loses its session or membership.
 import type { MtError } from '../../../codec/errors.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -13,11 +13,11 @@ import type { Handler } from './context.ts';
 import { type Deliverable, Deliveries } from './deliveries.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
-/** Between two notifications of one group. */
+/** The least interval between two notifications for one group. */
 const PAUSE_MS = 50;
 /**
- * Every member changes the sources, and every member is told. Without a new revision, the pause therefore grows with the group's streams,
- * which keeps the cost linear.
+ * The pause per stream when only sources have changed. Every member changes the sources and every member is notified,
+ * so a pause that grows with the group keeps the cost linear.
  */
 const SOURCES_PAUSE_MS_PER_STREAM = 10;
 
@@ -35,7 +35,7 @@ interface TreeWatcher extends Deliverable {
   sourcesChanged(): void;
 }
 
-/** The streams of one group, and what they have not been told yet. */
+/** The streams of one group, and their pending notification. */
 interface Audience {
   readonly watchers: Set<TreeWatcher>;
   toldRevision: number;
@@ -61,7 +61,7 @@ export class TreeWatches {
     });
   }
 
-  /** @returns a function that unsubscribes. */
+  /** Subscribes a watcher to a group. @returns a function that unsubscribes. */
   add(groupId: string, watcher: TreeWatcher): () => void {
     const audience = this.#byGroup.get(groupId) ?? {
       watchers: new Set(),
@@ -81,7 +81,7 @@ export class TreeWatches {
     };
   }
 
-  /** The addresses of one of this user's daemons have changed. */
+  /** Notifies the user's groups that the addresses of one of the user's daemons have changed. */
   reachChanged(userId: string): void {
     for (const { id } of this.#state().users.get(userId)?.groups ?? []) this.notify(id, true);
   }

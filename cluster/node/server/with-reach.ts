@@ -1,10 +1,10 @@
-// Adds the peers' further addresses, which come from heartbeats, to an answer.
+// Adds the peers' further addresses, which come from heartbeats, to a response.
 import { REACH_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Caller, ServerContext } from './context.ts';
 
-/** The same peers, the first REACH_REPORTED_MAX of them with their `reach`. */
+/** Returns the peers, with `reach` added to the first REACH_REPORTED_MAX. */
 export function withReach({ reaches, state }: ServerContext, { version }: Caller, peers: PeerInfo[]): PeerInfo[] {
   if (version() < PROTOCOL_SINCE.reach) return peers;
   const { users } = state();

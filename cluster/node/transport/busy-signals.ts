@@ -1,6 +1,7 @@
-// Tells a busy tracker from a dead one. Raft's messages come from the event loop, so one long turn (a large command, a slow fsync, a burst
-// of handshakes) would look like a failure and cause an election, which adds to the load. A thread therefore watches the loop, and sends
-// the other trackers a byte now and then while it stalls. A frozen or vanished tracker sends none, and is replaced as fast as without it.
+// Distinguishes a busy tracker from a dead one. Raft's messages come from the event loop, so one long turn (a large
+// command, a slow fsync, a burst of handshakes) would look like a failure and cause an election, which adds to the
+// load. A thread therefore watches the loop, and periodically sends the other trackers a byte while it stalls. A frozen
+// or vanished tracker sends none, and is replaced as fast as without this.
 //
 // The signals only delay elections. They acknowledge nothing, so safety does not depend on them.
 import type { TLSSocket } from 'node:tls';
@@ -36,7 +37,7 @@ export class BusySignals {
     this.#log = log;
   }
 
-  /** The event loop is turning. */
+  /** Records that the event loop is running. */
   tick(): void {
     Atomics.add(this.#data.ticks, 0, 1);
   }

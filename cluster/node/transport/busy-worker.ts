@@ -12,7 +12,7 @@ const sockets = new Map<string, TLSSocket>();
 let targets = new Map<string, Address>();
 let last = { ticks: 0, atMs: Number.NEGATIVE_INFINITY };
 
-/** A signal is no secret and nothing is read, so the other side's certificate is not checked. */
+/** Connects to each target. A signal is no secret and nothing is read, so the peer's certificate is not checked. */
 function dial(): void {
   for (const [name, socket] of sockets) if (!targets.has(name)) socket.destroy();
   for (const [name, address] of targets) {

@@ -22,7 +22,7 @@ export interface ChannelOptions {
   readonly hello: () => TrackerHello;
   readonly onUp: (channel: Channel) => void;
   readonly onDown: (channel: Channel, hello: TrackerHello) => void;
-  /** A frame beside the calls: outcomes of forwarded commands. */
+  /** Receives frames outside of calls: the outcomes of forwarded commands. */
   readonly onFrame: (channel: Channel, type: string, payload: Buffer) => void;
 }
 
@@ -59,7 +59,7 @@ export class Channel {
     return this.#hello ? this.#connection : null;
   }
 
-  /** Why there is no connection, in words; '' when there is one or nothing was tried yet. */
+  /** A message on why there is no connection; '' if there is one or nothing was tried yet. */
   get problem(): string {
     return this.#hello ? '' : this.#lastProblem;
   }

@@ -35,23 +35,23 @@ export interface AcceptedChannel {
   readonly hello: TrackerHello;
   /** Protocol version of the connection. */
   readonly version: number;
-  /** Answers forwarded commands. */
+  /** Sends a frame with the outcomes of forwarded commands. */
   send(type: string, payload: Uint8Array): void;
 }
 
 export interface ChannelsHost {
-  /** From a member of this cluster. */
+  /** Receives a Raft message from a member of this cluster. */
   onMessage(message: Message): void;
   onProposals(from: AcceptedChannel, proposals: ForwardedProposal[]): void;
   onOutcomes(outcomes: Outcome[]): void;
   onUp(number: number, hello: TrackerHello): void;
   onDown(number: number, hello: TrackerHello): void;
-  /** That tracker runs, but its event loop stalls. */
+  /** Called when a tracker signals that it is running, but its event loop is stalled. */
   onBusy(node: NodeId): void;
-  /** What other trackers may call. */
+  /** Returns the handlers for another tracker's calls. */
   channelHandlers(from: TrackerHello): Handlers<ChannelApi>;
   attachment(entry: Entry): Uint8Array | null;
-  /** A handler threw an unexpected error: our own bug, or a disk failure. */
+  /** Called when a handler throws an unexpected error: a bug or a disk failure. */
   onInternalError(error: unknown): void;
 }
 
@@ -82,7 +82,7 @@ export class Channels {
     return this.#channels.get(number) ?? null;
   }
 
-  /** The channel to that incarnation, while it is up. */
+  /** Returns the channel to an incarnation, or null if it is not connected. */
   byNode(node: NodeId): Channel | null {
     return this.#byNode.get(node) ?? null;
   }
@@ -144,7 +144,7 @@ export class Channels {
     this.#corked.add(rpc);
   }
 
-  /** Followers that are up to date get the same entries in the same turn, so they are encoded once. */
+  /** Encodes entries, reusing the last result, since up-to-date followers get the same entries in the same turn. */
   #encoded(entries: readonly Entry[]): Uint8Array {
     const last = this.#lastEntries;
     // Entries are immutable and compared by identity, so equal first and last entries mean equal lists.
@@ -163,7 +163,7 @@ export class Channels {
     this.#lastEntries = null;
   }
 
-  /** A socket whose certificate says that it is tracker `number`. */
+  /** Serves a connection whose certificate identifies tracker `number`. */
   accept(socket: TLSSocket, number: number): void {
     if (this.busySignals.accept(socket, number, () => this.#onBusy(number))) return;
     socket.on('handlerError', this.#host.onInternalError);
@@ -237,7 +237,7 @@ export class Channels {
     }
   }
 
-  /** Handlers that know who calls. */
+  /** Returns the handlers bound to the calling tracker's hello. */
   #handlersFor(caller: () => Promise<TrackerHello>): Handlers<ChannelApi> {
     const handlers: Record<string, unknown> = {};
     for (const method of Object.keys(channelApi) as (keyof ChannelApi)[]) {

@@ -1,5 +1,5 @@
-// TLS 1.3 at the tracker's port. Both sides show a certificate that the cluster key signed, and only this certificate says who they are.
-// Host names and the authorities of the web do not matter here.
+// TLS 1.3 at the tracker's port. Trackers present certificates signed by the cluster key, which alone identify them.
+// Host names and public certificate authorities are not used.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ import { readExactly } from '../../../codec/wire/read-exactly.ts';
 export interface ClusterKey {
   /** Signs certificates and tickets. */
   readonly signing: KeyObject;
-  /** The other one during a rotation: it vouches for the first, so that daemons which trust either trust both. */
+  /** The second key during a rotation. It vouches for the first, so that daemons which trust either trust both. */
   readonly companion: KeyObject | null;
   /** Accepted from others: one, or two during a rotation. */
   readonly accepted: readonly KeyObject[];
@@ -46,7 +46,7 @@ export interface Listener {
 /** Takes over a connection that is meant for the relay. */
 export type OnRelayed = (socket: Socket, remoteHost: string) => void;
 
-/** Every daemon of a cluster may come at once, after a tracker died. */
+/** The listen backlog. Every daemon of a cluster may connect at once after a tracker dies. */
 const BACKLOG = 4_096;
 /** Connections close within half a second. Any that remain have not finished their handshake. */
 const CLOSE_MS_MAX = 700;
@@ -108,7 +108,7 @@ export async function listen(
   };
 }
 
-/** As `Listener.close`. */
+/** Stops accepting, and resolves when all connections have closed. Lingering connections are destroyed. */
 export function closeServer(server: Server, sockets: ReadonlySet<Socket>): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve());
@@ -141,8 +141,9 @@ export async function isForRelay(socket: Socket): Promise<boolean> {
 }
 
 /**
- * False if the other side has closed the connection while it waited to be accepted. A daemon does that once another tracker has answered,
- * or at its deadline. A busy tracker that began those handshakes too would have no time left for the others.
+ * Returns false if the peer closed the connection while it waited to be accepted, as a daemon does once another tracker
+ * has responded, or at its deadline. A busy tracker that began those handshakes too would have no time left for the
+ * others.
  */
 async function isStillWanted(socket: Socket): Promise<boolean> {
   // A stream ends only once it is read, and the end of the connection is noticed in the turn after its data.

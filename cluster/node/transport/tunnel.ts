@@ -1,5 +1,6 @@
-// The tracker's end of the tunnel (codec/service/tunnel-socket.ts). It admits daemons and relayed streams, and no tracker or operator.
-// Its connections are counted apart, so that a flood through the gateway displaces none at the TCP port.
+// The tracker's end of the tunnel (codec/service/tunnel-socket.ts). It admits daemons and relayed streams, but no
+// tracker or cluster admin. Its connections are counted separately, so that a flood through the gateway displaces none
+// at the TCP port.
 import { createServer, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { roleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
@@ -10,7 +11,10 @@ import { Admission, type AdmissionLimits, addressGroup } from '../../../codec/se
 import { listenForTunnel, readVisitor } from '../../../codec/service/tunnel-socket.ts';
 import { type ClusterKey, closeServer, isForRelay, type Listener, type OnRelayed, serverOptionsOf } from './tls.ts';
 
-/** Behind a proxy that the gateway was not told of, all visitors come from loopback. They must not use up the local programs' budgets. */
+/**
+ * The address under which loopback visitors are counted. Behind an unconfigured proxy all visitors come from loopback,
+ * and they must not use up the local programs' budgets.
+ */
 const UNKNOWN_VISITOR = '0.0.0.0';
 
 interface TunnelOptions {
@@ -18,14 +22,14 @@ interface TunnelOptions {
   readonly identity: TlsIdentity;
   readonly key: ClusterKey;
   readonly limits: AdmissionLimits;
-  /** Its connection counts as a stranger's until `known` is called. */
+  /** Receives a daemon's connection, which counts as a stranger's until `known` is called. */
   readonly onDaemon: (socket: TLSSocket, fingerprint: string, known: () => void, visitor: string) => void;
   readonly onRelayed: OnRelayed | undefined;
 }
 
 export type TunnelListener = Pick<Listener, 'close'>;
 
-/** @throws the system's error. */
+/** Listens on the tunnel's socket. @throws the system's error. */
 export async function listenToTunnel(options: TunnelOptions): Promise<TunnelListener> {
   const { directory, identity, key, limits, onDaemon, onRelayed } = options;
   const sockets = new Set<Socket>();

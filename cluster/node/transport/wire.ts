@@ -10,7 +10,7 @@ import type { Entry, NodeId } from '../../raft/types.ts';
 
 type Sent = Exclude<Message, InstallSnapshot>;
 
-/** Without the entries of an append: those are encoded apart, once for all followers. */
+/** Converts a message to its wire form, without an append's entries, which are encoded once for all followers. */
 export function toWire(message: Sent): RaftMessageWire {
   const { term } = message;
   switch (message.type) {
@@ -47,7 +47,7 @@ export function toWireEntry({ term, kind, data }: Entry, manifest: Uint8Array | 
   return [term, kind, data, manifest];
 }
 
-/** `from` is who the connection belongs to. */
+/** Converts a message from its wire form. `from` is the connection's authenticated peer. */
 export function fromWire(wire: RaftMessageWire, from: NodeId, to: NodeId): Message {
   const { term } = wire;
   switch (wire.type) {
