@@ -11,18 +11,18 @@ import { openDurably, type Sqlite } from '../../storage/database/store.ts';
 
 const VERSION_1 = `
 CREATE TABLE settings (
-  key   TEXT PRIMARY KEY, -- as in store/settings-store.ts
+  key   TEXT PRIMARY KEY, -- as in settings-store.ts
   value TEXT NOT NULL     -- JSON
 ) STRICT;
 CREATE TABLE uploads (
   id           TEXT PRIMARY KEY, -- the name of its file in spool/
   user_id      TEXT NOT NULL,    -- who uploaded it, or made the link
   group_id     TEXT NOT NULL,
-  path         TEXT NOT NULL,    -- where it was sent to, for an operator who has to rescue it
+  path         TEXT NOT NULL,    -- the upload's destination, for manual recovery
   hash         TEXT NOT NULL,    -- of the manifest, in hex
   size_bytes   INTEGER NOT NULL,
   stored_at    INTEGER NOT NULL, -- Unix ms
-  is_published INTEGER NOT NULL, -- 0 until the trackers have confirmed that
+  is_published INTEGER NOT NULL, -- 0 until the trackers have confirmed the publication
   manifest     BLOB NOT NULL     -- codec/content/manifest.ts
 ) STRICT;
 CREATE INDEX uploads_by_content ON uploads (group_id, hash);`;

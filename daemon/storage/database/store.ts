@@ -52,7 +52,7 @@ const MIGRATIONS: readonly string[] = [
      file_name     TEXT NOT NULL,    -- under which name, in NFC
      manifest_hash BLOB NOT NULL,    -- SHA-256: which version
      path          TEXT NOT NULL,    -- absolute, symlinks resolved
-     inode         TEXT NOT NULL,    -- decimal; with size and mtime it tells whether it is what was hashed
+     inode         TEXT NOT NULL,    -- decimal; with size and mtime, detects a change since hashing
      size_bytes    INTEGER NOT NULL, -- of the whole content
      mtime_ns      TEXT NOT NULL,    -- decimal Unix ns
      tree          BLOB,             -- of a directory: tree/tree-index.ts
@@ -68,8 +68,8 @@ const MIGRATIONS: readonly string[] = [
      user_id    TEXT NOT NULL,    -- whose daemon keeps it
      group_id   TEXT NOT NULL,    -- what is kept
      path       TEXT NOT NULL,    -- where: absolute, symlinks resolved
-     inode      TEXT NOT NULL,    -- decimal: which directory that is
-     room_bytes INTEGER,          -- it takes no more; null: as much as there is
+     inode      TEXT NOT NULL,    -- decimal: identifies the directory
+     room_bytes INTEGER,          -- the quota; null: unlimited
      copies     INTEGER,          -- only files that fewer others keep; null: all
      versions   INTEGER NOT NULL, -- earlier versions of each file that are kept however old
      added_at   INTEGER NOT NULL, -- Unix ms
@@ -78,10 +78,10 @@ const MIGRATIONS: readonly string[] = [
   // Files in watched directories whose share was stopped or removed. They are not shared again until they change.
   `CREATE TABLE ended_shares (
      user_id    TEXT NOT NULL,    -- who shared it
-     directory  TEXT NOT NULL,    -- which is watched
+     directory  TEXT NOT NULL,    -- the watched directory
      group_id   TEXT NOT NULL,    -- for this group
      name       TEXT NOT NULL,    -- in the directory
-     inode      TEXT NOT NULL,    -- decimal; with size and mtime it tells whether it is still the same
+     inode      TEXT NOT NULL,    -- decimal; with size and mtime, detects a change
      size_bytes INTEGER NOT NULL,
      mtime_ns   TEXT NOT NULL,    -- decimal Unix ns
      PRIMARY KEY (user_id, directory, group_id, name),
@@ -96,8 +96,8 @@ const MIGRATIONS: readonly string[] = [
      user_id   TEXT NOT NULL, -- who shares it
      group_id  TEXT NOT NULL, -- in which group
      file_name TEXT NOT NULL, -- under which name
-     directory TEXT NOT NULL, -- in which it lay, and which is watched
-     new_name  TEXT,          -- that its content got there: the old one is to be removed from the group; null: none, or that is done
+     directory TEXT NOT NULL, -- the watched directory that held the file
+     new_name  TEXT,          -- set after a rename, until the old name is removed from the group
      PRIMARY KEY (user_id, group_id, file_name),
      FOREIGN KEY (user_id, group_id, file_name) REFERENCES shares (user_id, group_id, file_name) ON DELETE CASCADE,
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
@@ -111,10 +111,10 @@ const MIGRATIONS: readonly string[] = [
   `CREATE TABLE seen_directories (
      user_id   TEXT NOT NULL,    -- who watches
      group_id  TEXT NOT NULL,    -- for this group
-     directory TEXT NOT NULL,    -- the watched one
+     directory TEXT NOT NULL,    -- the watched directory
      path      TEXT NOT NULL,    -- below it, with / between the names
      inode     TEXT NOT NULL,    -- decimal
-     is_apart  INTEGER NOT NULL, -- 1: on another disk than the watched one
+     is_apart  INTEGER NOT NULL, -- 1: on another disk than the watched directory
      PRIMARY KEY (user_id, group_id, directory, path),
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
    ) STRICT, WITHOUT ROWID;`,
@@ -127,8 +127,8 @@ const MIGRATIONS: readonly string[] = [
      user_id  TEXT NOT NULL,    -- whose folder
      group_id TEXT NOT NULL,    -- of which group
      path     TEXT NOT NULL,    -- absolute, symlinks resolved
-     inode    TEXT NOT NULL,    -- decimal: which directory that is
-     settings TEXT NOT NULL,    -- JSON: folder/store/folder-records.ts
+     inode    TEXT NOT NULL,    -- decimal: identifies the directory
+     settings TEXT NOT NULL,    -- JSON: folder-records.ts
      UNIQUE (user_id, group_id, path)
    ) STRICT;`,
   // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and stopped_files.
