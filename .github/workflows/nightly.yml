@@ -1,4 +1,4 @@
-# The tests that CI has no time for: other ways to install, Wine, routers and scale.
+# What CI has no time for, and what can fail without a commit: a new release of Node, or a new advisory.
 name: Nightly
 
 on:
@@ -10,6 +10,15 @@ permissions:
   contents: read
 
 jobs:
+  all-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: bash .github/in-debian.sh 'bash .ci/run --all'
+
   release-tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -18,4 +27,21 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # a test installs from a git URL
-      - run: bash .github/in-debian.sh 'bash .ci/tools --release && npm ci --no-audit --no-fund && npm run test:release'
+      # npm ci comes first, because it would delete the tools that are installed below node_modules.
+      - run: bash .github/in-debian.sh 'npm ci --no-audit --no-fund && bash .ci/tools --release && npm run test:release'
+
+  dependencies:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci --no-audit --no-fund
+      - run: npm run check:node
+      # With devDependencies, because the page bundles some of them.
+      - run: npm audit
+        if: ${{ !cancelled() }}

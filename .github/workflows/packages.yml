@@ -1,4 +1,4 @@
-# For a tag such as v0.6.0: a draft release with the packages and their checksums. A maintainer publishes it.
+# For a tag such as v0.6.0: a draft release with the packages, source maps and checksums. A maintainer publishes it.
 name: Packages
 
 on:
