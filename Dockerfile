@@ -10,6 +10,8 @@ COPY cli/packaging/node ./cli/packaging/node
 # No install script is needed: better-sqlite3 and esbuild carry their binaries, and the image's own node is the right one.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
+# For --version, since .git is not copied: --build-arg MT_COMMIT=$(git rev-parse --short=12 HEAD)
+ARG MT_COMMIT
 RUN npm run build && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
 
 FROM ${BASE_IMAGE}

@@ -6,6 +6,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import { basename, dirname, join, relative } from 'node:path';
 import { dictionary } from '@zxcvbn-ts/language-common';
 import { type BuildOptions, build, type PluginBuild } from 'esbuild';
+import { commitOf } from './cli/packaging/commit.ts';
 import { COMMON_PASSWORDS_FILE, commonPasswordsText } from './codec/text/new-password.ts';
 
 /**
@@ -22,7 +23,6 @@ const DAEMON: BuildOptions = {
   define: { 'import.meta.url': '__url', 'import.meta.dirname': '__dirname' },
   minifyWhitespace: true,
   plugins: [{ name: 'ascii-only', setup: asciiOnly }],
-  lineLimit: 120, // a stack still says where; node --enable-source-maps says it in our own lines
 };
 
 /**
@@ -107,6 +107,7 @@ function asciiOnly(build: PluginBuild): void {
 
 const PROGRAMS: Record<string, BuildOptions> = { cluster: DAEMON, daemon: DAEMON, cli: COMMAND_LINE };
 const root = import.meta.dirname;
+const commit = commitOf(root);
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PROGRAMS);
 
 for (const folder of chosen) {
@@ -131,7 +132,10 @@ for (const folder of chosen) {
     supported: { using: true, 'dynamic-import': false },
     sourcemap: 'linked',
     logLevel: 'warning',
+    // `asciiOnly` shifts the rest of a line against the source map, so lines are short.
+    lineLimit: 120,
     ...PROGRAMS[folder],
+    define: { ...PROGRAMS[folder]?.define, BUILD_COMMIT: JSON.stringify(commit) },
     write: false,
   });
   const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));

@@ -3,6 +3,7 @@
 
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
+import { printVersion } from '../codec/system/base/build.ts';
 import { asSentence } from '../codec/text/sentence.ts';
 import { VERSION } from './client/version.ts';
 import { commandNamed, type Line, resolveLine } from './help/command-table.ts';
@@ -33,7 +34,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
     return 0;
   }
   if (first === '--version' || first === '-v') {
-    process.stdout.write(`mt ${VERSION}\n`);
+    printVersion('mt', VERSION);
     return 0;
   }
   const typed = commandNamed(first);

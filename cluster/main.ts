@@ -11,6 +11,7 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { IS_SUPERVISED, tellSupervisor } from '../codec/service/supervised.ts';
+import { printVersion } from '../codec/system/base/build.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { isForeground } from '../codec/system/process/processes.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
@@ -35,7 +36,7 @@ import { helpText, subcommandHelp, VERSION } from './usage.ts';
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const [first, ...rest] = argv;
   if (first === '--help' || first === '-h') return void process.stdout.write(helpText());
-  if (first === '--version') return void process.stdout.write(`mt-trackerd ${VERSION}\n`);
+  if (first === '--version') return printVersion('mt-trackerd', VERSION);
   const subcommand = first !== undefined && Object.hasOwn(SUBCOMMANDS, first) ? SUBCOMMANDS[first]! : null;
   if (subcommand) endWithReader();
   if (subcommand && rest.some((word) => word === '--help' || word === '-h')) {

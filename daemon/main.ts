@@ -6,6 +6,7 @@ import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/serv
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { tellSupervisor } from '../codec/service/supervised.ts';
+import { printVersion } from '../codec/system/base/build.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
 import { endStartUp, holdYoungGeneration } from '../codec/system/process/start-up.ts';
@@ -23,7 +24,7 @@ import { serveAsStore } from './supervised-store.ts';
 async function main(): Promise<void> {
   const args = parseArguments(process.argv.slice(2), process.env);
   if (args.help) return void process.stdout.write(`${USAGE}\n`);
-  if (args.version) return void process.stdout.write(`mt-peerd ${VERSION}\n`);
+  if (args.version) return printVersion('mt-peerd', VERSION);
   if (args.config !== null) return void process.stdout.write(args.config);
   if (args.detach) return detach(args.dataDir);
   await run(args);

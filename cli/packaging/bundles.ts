@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { ownFileReaders } from '../../codec/system/base/own-files.ts';
+import { commitOf } from './commit.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const DAEMONS = {
@@ -14,7 +15,13 @@ const DAEMONS = {
   'thumbnail-worker': 'daemon/transfers/reader/thumbnail-worker.ts',
   'confine-worker': 'daemon/transfers/reader/confine-worker.ts',
 };
-const ICONS = ['linux-icon', 'windows-icon-worker'];
+/** The bundles that come from dist/cli/, with their names there. */
+const CLI_BUNDLES = {
+  mt: 'main',
+  supervisor: 'supervisor',
+  'linux-icon': 'linux-icon',
+  'windows-icon-worker': 'windows-icon-worker',
+};
 const FILES = {
   'daemon/schema.sql': 'daemon/storage/database/schema.sql',
   'cluster/schema.sql': 'cluster/persistence/schema.sql',
@@ -45,27 +52,47 @@ const OPTIONS: BuildOptions = {
   target: 'node24',
   format: 'cjs',
   minifyWhitespace: true,
+  sourcemap: 'external',
   lineLimit: 120,
   logLevel: 'warning',
   // Without its native addon, which makes no difference for small messages.
   alias: { 'better-sqlite3': 'better-sqlite3/linux-x64', 'cbor-x': join(ROOT, 'node_modules/cbor-x/index.js') },
-  define: { 'import.meta.url': '"file:///"', 'import.meta.dirname': '""' },
+  define: {
+    'import.meta.url': '"file:///"',
+    'import.meta.dirname': '""',
+    BUILD_COMMIT: JSON.stringify(commitOf(ROOT)),
+  },
   supported: { 'dynamic-import': false, using: true }, // esbuild.config.ts has the reason for `using`
   plugins: [addon],
 };
 
-/** The platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
-export async function bundlePrograms(): Promise<Map<string, Buffer>> {
+interface Bundles {
+  /** The platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
+  readonly programs: Map<string, Buffer>;
+  /** The maps of those and of dist/, by the path at which trace.ts looks for them. */
+  readonly sourceMaps: Map<string, Buffer>;
+}
+
+export async function bundlePrograms(): Promise<Bundles> {
   const workers = globSync('{daemon,cluster}/**/*-worker.ts', { cwd: ROOT });
   const threads = Object.fromEntries(workers.map((file) => [basename(file, '.ts'), file]));
   const { outputFiles } = await build({
     ...OPTIONS,
     entryPoints: { ...threads, ...DAEMONS, main: 'cli/packaging/inside/main.ts' },
   });
-  const assets = new Map(outputFiles!.map(({ path, contents }) => [basename(path, '.js'), Buffer.from(contents)]));
-  assets.set('mt', readFileSync(join(ROOT, 'dist/cli/main.cjs')));
-  assets.set('supervisor', readFileSync(join(ROOT, 'dist/cli/supervisor.cjs')));
-  for (const name of ICONS) assets.set(name, readFileSync(join(ROOT, `dist/cli/${name}.cjs`)));
+  const assets = new Map<string, Buffer>();
+  const sourceMaps = new Map<string, Buffer>();
+  for (const { path, contents } of outputFiles!) {
+    if (path.endsWith('.map')) sourceMaps.set(`${basename(path, '.js.map')}.cjs.map`, Buffer.from(contents));
+    else assets.set(basename(path, '.js'), Buffer.from(contents));
+  }
+  for (const [name, file] of Object.entries(CLI_BUNDLES)) {
+    assets.set(name, readFileSync(join(ROOT, `dist/cli/${file}.cjs`)));
+    sourceMaps.set(`${name}.cjs.map`, readFileSync(join(ROOT, `dist/cli/${file}.cjs.map`)));
+  }
+  for (const path of globSync('dist/{cli,cluster,daemon}/*.map', { cwd: ROOT }).sort()) {
+    sourceMaps.set(path, readFileSync(join(ROOT, path)));
+  }
   const wrapped = ['mt', 'supervisor', ...Object.keys(DAEMONS)];
   const all = [...assets].map(
     ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? asFunction(text) : text] as const,
@@ -74,7 +101,7 @@ export async function bundlePrograms(): Promise<Map<string, Buffer>> {
   const page = [...ownFileReaders('web/', join(ROOT, 'dist/web'))].map(
     ([name, read]) => [`web/${name}`, read()] as const,
   );
-  return new Map([...all, ...files, ...page]);
+  return { programs: new Map([...all, ...files, ...page]), sourceMaps };
 }
 
 /** Wraps the text as Node wraps a module. One byte per character, so that V8 can read it in place. */
@@ -85,7 +112,7 @@ export function asFunction(text: Buffer): Buffer {
     /[\u0100-\uffff]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  return Buffer.from(`(function(exports,require,module,__filename,__dirname){${escaped}\n})`, 'latin1');
+  return Buffer.from(`(function(exports,require,module,__filename,__dirname){\n${escaped}\n})`, 'latin1');
 }
 
 /** Builds V8's code cache, for a faster start. It is valid only for this system and processor. */

@@ -24,8 +24,8 @@ module.exports = function runCached(file, saveEvent) {
   // V8 compares only the length of the source, so the name has to tell one build from the next.
   var name = prefixOf(file) + [stats.dev, stats.ino, stats.size, stats.ctimeMs].join('-');
   var cachedData = directory ? readOwn(path.join(directory, name)) : undefined;
-  var wrapped = '(function (exports, require, module, __filename, __dirname) {' + source + '\n})';
-  var script = new vm.Script(wrapped, { filename: file, cachedData: cachedData });
+  var wrapped = '(function (exports, require, module, __filename, __dirname) {\n' + source + '\n})';
+  var script = new vm.Script(wrapped, { filename: file, lineOffset: -1, cachedData: cachedData });
   if (directory && saveEvent && (!cachedData || script.cachedDataRejected)) {
     process.once(saveEvent, function onSaveEvent() {
       save(directory, prefixOf(file), name, script);

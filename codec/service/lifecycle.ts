@@ -1,7 +1,8 @@
 // How mt-trackerd, mt-peerd and the gateway end: on a signal, on an unexpected error, or because they cannot start.
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../errors.ts';
-import { exitWithoutDestructors } from '../system/process/libc.ts';
+import { COMMIT } from '../system/base/build.ts';
+import { exitAfterStop, exitWithoutDestructors } from '../system/process/libc.ts';
 import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
 import { onSupervisorGone, tellSupervisor } from './supervised.ts';
@@ -14,7 +15,7 @@ type OnFatal = (error: unknown) => void;
 /** Makes every uncaught error log this message and end the process. @returns the handler. */
 export function exitOnUncaught(log: Logger, message: string): OnFatal {
   const onFatal = (error: unknown): void => {
-    log.fatal({ err: error }, message);
+    log.fatal({ err: error, commit: COMMIT }, message);
     if (isMtError(error)) tellSupervisor({ failure: error.toWire() });
     exitWithoutDestructors(1);
   };
@@ -29,8 +30,8 @@ export function stopOnSignal(log: Logger, close: () => Promise<unknown>, onFatal
   const stop = (): void => {
     if (isStopping) return;
     isStopping = true;
-    setTimeout(() => process.exit(1), STOP_MS_MAX).unref();
-    Promise.all([notifySystemd(log, 'STOPPING=1'), close()]).then(() => process.exit(0), onFatal);
+    setTimeout(() => exitWithoutDestructors(1), STOP_MS_MAX).unref();
+    Promise.all([notifySystemd(log, 'STOPPING=1'), close()]).then(() => exitAfterStop(0), onFatal);
   };
   onStopSignal(stop);
   onSupervisorGone(stop);

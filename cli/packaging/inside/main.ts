@@ -27,6 +27,7 @@ function run(program: string): void {
   const kept = `${program}.cache`;
   const script = new Script(Buffer.from(getRawAsset(`${program}.cjs`)).toString('latin1'), {
     filename: `${program}.cjs`,
+    lineOffset: -1, // the wrapper's line is not in the source map
     cachedData: getAssetKeys().includes(kept) ? Buffer.from(getRawAsset(kept)) : undefined,
   });
   const module = { exports: {} };

@@ -1,4 +1,5 @@
 // Linux's C library, for the system calls that Node lacks. Every caller needs a way to work without it.
+import { fstatSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
 import { loadFfi } from './addons.ts';
 
@@ -29,6 +30,15 @@ export function loadLibc(): Libc | null {
 export function exitWithoutDestructors(code: number): never {
   process.once('exit', () => loaded?.func('_exit', 'int', ['int'])(code));
   process.exit(code);
+}
+
+/**
+ * Ends the process after a planned stop. It skips the destructors only if an output may be a file, because a regular
+ * exit also restores the modes of pipes and terminals, and writes the profile of `--cpu-prof`.
+ */
+export function exitAfterStop(code: number): never {
+  const mayWriteToFile = [1, 2].some((fd) => orNull(() => fstatSync(fd).isFile()) ?? true);
+  return mayWriteToFile ? exitWithoutDestructors(code) : process.exit(code);
 }
 
 function load(): Libc {

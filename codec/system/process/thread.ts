@@ -11,7 +11,7 @@ import { IS_SINGLE, readOwnFile } from '../base/own-files.ts';
 export function startThread(name: string, beside: string, options: WorkerOptions): Worker {
   const url = workerUrl(name, beside);
   return IS_SINGLE
-    ? new Worker(readOwnFile(`${name}.cjs`, url).toString(), { ...options, eval: true })
+    ? new Worker(`${readOwnFile(`${name}.cjs`, url)}\n//# sourceURL=${name}.cjs`, { ...options, eval: true })
     : new Worker(url, options);
 }
 

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { resolveTrace } from '../../../cli/packaging/trace.ts';
 import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../../codec/system/base/libraries.ts';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import manifest from '../../../package.json' with { type: 'json' };
@@ -30,6 +31,7 @@ import { inNetns } from '../../harness/program.ts';
 import { safety } from '../../harness/safety.ts';
 import { ownMemoryMiB, SUPERVISOR_MIB_MAX } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { assertResolves, PRINT_STACK } from '../../harness/traces.ts';
 import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
 import { installOverLastRelease } from './desktop-install.ts';
@@ -57,6 +59,29 @@ function personIn(root: string, netns: string) {
     return execFileSync(command!, [...before, ...words, ...patience], { env, encoding: 'utf8' }).trim();
   };
 }
+
+testOrSkip(test, "the executable's stack traces resolve with the kept source maps", whyNoDebian, () => {
+  const directory = mkdtempSync(join(tmpdir(), 'mt-maps-'));
+  try {
+    execFileSync('tar', [
+      '-xzf',
+      join(PACKAGES, `mini-torrent-${manifest.version}-source-maps.tar.gz`),
+      '-C',
+      directory,
+    ]);
+    writeFileSync(join(directory, 'print-stack.cjs'), PRINT_STACK);
+    const env = { NODE_OPTIONS: `--require=${join(directory, 'print-stack.cjs')}` };
+    for (const program of [[], ['peerd'], ['trackerd']]) {
+      const { stderr } = spawnSync(executable, [...program, '--version'], {
+        env,
+        encoding: 'utf8',
+      });
+      assertResolves(resolveTrace(stderr, join(directory, 'source-maps')));
+    }
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+});
 
 testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, async () => {
   for (const path of [debian, join(PACKAGES, 'mt-linux-x64.gz')]) assert.ok(statSync(path).size <= DOWNLOAD_BYTES_MAX);

@@ -5,6 +5,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import { type ConnectionOptions, type SecureContext, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { isMtError, type MtError } from '../../../../codec/errors.ts';
+import { isNewerVersion } from '../../../../codec/http/packages.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { FrameReader, readByCopying } from './frame-reader.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -14,6 +15,13 @@ import type { PeerLink } from './peer-link.ts';
  * long on a slow link.
  */
 const CONTENT_TOLD_MS = 20;
+
+/**
+ * The newest Node on which `onread` is known to accept shared memory. Node 26.15 throws an uncatchable TypeError, and a
+ * later Node 24 may inherit that check. So newer versions read through a copy.
+ */
+export const SHARED_ONREAD_NODE_MAX = '24.24.0';
+const CAN_READ_DIRECTLY = !isNewerVersion(process.versions.node, SHARED_ONREAD_NODE_MAX);
 
 /** No buffer for incoming content, or no tokens left in the download limit. */
 export type PauseReason = 'memory' | 'limit';
@@ -57,24 +65,27 @@ export class LinkReader {
     });
   }
 
-  /** Dials with `onread`, which writes data directly to its destination and works only on outgoing connections. */
+  /** Dials, if possible with `onread`, which writes data directly to its destination. */
   connect({ host, port }: Address, secureContext: SecureContext): TLSSocket {
-    const options: ConnectionOptions & { onread: OnReadOpts } = {
+    const options: ConnectionOptions & { onread?: OnReadOpts } = {
       host,
       port,
       secureContext,
       // Certificates are self-signed: the key's fingerprint is compared instead.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
-      onread: { buffer: () => this.#reader.buffer(), callback: (count) => this.#onRead(count) },
     };
+    if (CAN_READ_DIRECTLY) {
+      options.onread = { buffer: () => this.#reader.buffer(), callback: (count) => this.#onRead(count) };
+    }
     const socket = tlsConnect(options);
     socket.setNoDelay(true);
-    this.#socket = socket;
+    if (CAN_READ_DIRECTLY) this.#socket = socket;
+    else this.readFrom(socket);
     return socket;
   }
 
-  /** Reads an incoming connection. */
+  /** Reads a connection that has no `onread`, such as an incoming one. */
   readFrom(socket: Socket): void {
     this.#socket = socket;
     readByCopying(socket, this.#reader, (count) => this.#onRead(count));
