@@ -6,7 +6,7 @@ import { brotliDecompressSync } from 'node:zlib';
 import { BINS, type Bins, PROJECT } from './program.ts';
 
 /** Oldest first. The log rules of each have its position, counted from 1. */
-export const RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'];
+export const RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'];
 export const LAST_RELEASE: string = RELEASES.at(-1)!;
 
 export function releasesSince(first: string): string[] {

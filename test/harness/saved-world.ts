@@ -22,8 +22,8 @@ import type { World } from './world.ts';
 /** The unpacked release, and what belongs to one run. */
 const NOT_SAVED = /^release-|^home$|(^|\/)(run|started|running\.json)$/;
 const STATE = '.local/state/mini-torrent';
-const STORES = `*/{data,${STATE}/peer}/peerd.sqlite`;
-const FOLDER_STORES = `*/{data,${STATE}/peer}/folders/*.sqlite`;
+const STORES = `*/{data,${STATE}/peer,${STATE}/store}/peerd.sqlite`;
+const FOLDER_STORES = `*/{data,${STATE}/peer,${STATE}/store}/folders/*.sqlite`;
 
 interface SavedEntry {
   readonly path: string;
@@ -59,10 +59,11 @@ export function saveWorld(root: string, archive: string): void {
   writeFileSync(archive, brotliCompressSync(JSON.stringify({ root, entries } satisfies SavedWorld)));
 }
 
-/** Also sets the programs' calendar back to a minute after the save, since links, invitations and partial uploads expire by date. */
-export function restoreWorldAtItsDate(archive: string, { dir, env }: World): void {
+/** Also sets the programs' calendar back to a minute after the save, since links, invitations and partial uploads expire by date. @returns the clock's offset in ms. */
+export function restoreWorldAtItsDate(archive: string, { dir, env }: World): number {
   const offMs = Math.ceil(restoreWorld(archive, dir) + 60_000 - Date.now());
   env.NODE_OPTIONS = `${env.NODE_OPTIONS ?? ''} ${clockOffBy(offMs)}`.trim();
+  return offMs;
 }
 
 /** @returns when it was saved, in Unix ms. */

@@ -15,6 +15,7 @@ import { tus } from '../harness/tus.ts';
 import { until } from '../harness/until.ts';
 import { DavApp } from '../harness/webdav.ts';
 import type { Daemon, World } from '../harness/world.ts';
+import { listPageRoutes, samplePageResponses } from './page-routes.ts';
 
 /** Without a JSON answer of their own; the tests of `gateway`, `mount` and `web`, which keep running, read their `url`. */
 const NOT_IN_TOUR = ['cat', 'completion', 'gateway', 'help', 'mount', 'shell', 'web'];
@@ -279,6 +280,7 @@ async function links(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
     surface.lines.add(`mt gateway ${route} ${status}`);
   }
   if (surface.commands.has('app_password')) await writes(surface, gateway, folder, inbox.bytes);
+  if (surface.commands.has('operator')) await page(surface, gateway, ann, file.id);
   const metrics = await (await fetch(`http://127.0.0.1:${await metricsPort(gateway.program)}/metrics`)).text();
   for (const [, metric] of metrics.matchAll(/^# TYPE (mt_.+)$/gm)) surface.lines.add(`mt gateway metric ${metric}`);
   const own = await surface.run<{ computers: { computer_id: string; name: string }[] }>(bob, 'computers');
@@ -307,8 +309,21 @@ async function writes(surface: Surface, gateway: Gateway, folder: Folder, upload
   note('DELETE /dav/', await app.status('DELETE', 'made/c'));
 }
 
+/** The page's routes, since release 0.7.0. */
+async function page(surface: Surface, gateway: Gateway, ann: Daemon, linkId: string): Promise<void> {
+  const browser = gateway.visitor();
+  const { headers } = await browser.post('/api/login', { user_id: 'ann', password: 'new' });
+  browser.cookie = headers['set-cookie']![0]!.split(';')[0]!;
+  for (const route of await listPageRoutes(browser)) surface.lines.add(`mt gateway ${route}`);
+  for (const [route, response] of await samplePageResponses(browser, 'space', 'plan.txt', linkId))
+    surface.note(`mt gateway ${route}`, response);
+  await surface.run(ann, `link space --extend ${linkId} --days 10`);
+  await surface.run(ann, 'wait space --everyone');
+}
+
 async function programs(surface: Surface, ann: Daemon): Promise<void> {
-  for (const line of ['status', 'tracker_status', 'daemon status', 'daemon start']) await surface.run(ann, line);
+  for (const line of ['status', 'tracker_status', 'daemon status', 'daemon start', 'proxy'])
+    await surface.run(ann, line);
   const report = await surface.run<{ checks: { check: string }[] }>(ann, 'doctor');
   for (const { check } of report!.checks) surface.lines.add(`mt doctor --json check=${check}`);
   for (const line of ['members list', 'limits', 'users list', 'groups list', 'events', 'replay', 'backup copy']) {
@@ -399,9 +414,15 @@ async function operator(surface: Surface, ann: Daemon, cat: Daemon): Promise<voi
   await ann.ok('upload_file', 'a', 'office');
   const { code } = await run<{ code: string }>(`operator invite office --otp ${recovery_codes[0]}`);
   await cat.ok('join', code, 'cat', 'pw');
+  await surface.output('trackerd', 'limits', '--registration', 'invited', '--json');
+  await ann.ok('create_group', 'annex', '--team');
+  for (const line of ['add_member annex cat', 'display_name Anna', 'store annex', 'top_folder'])
+    await surface.run(ann, line);
   const { link_id } = await cat.ok<{ link_id: string }>('link', 'office', 'a');
   const { computers } = await run<{ computers: { computer_id: string }[] }>('operator computers cat');
   for (const line of [
+    'audit',
+    'status',
     'people',
     'groups',
     'links',

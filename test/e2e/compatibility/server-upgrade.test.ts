@@ -1,16 +1,18 @@
 // What a release has stored for `mt server` opens whole: its options, its three programs' data, and its backups.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { TOTP } from 'otpauth';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { serverDataAddresses, serverDataOf } from '../../fixtures/folder-data.ts';
-import { basic } from '../../harness/gateway.ts';
+import { basic, hostIn } from '../../harness/gateway.ts';
 import { releasesSince } from '../../harness/release.ts';
 import { safety } from '../../harness/safety.ts';
 import { restoreWorldAtItsDate } from '../../harness/saved-world.ts';
 import { Computer, onLoopback } from '../../harness/server.ts';
 import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
 import { inWorld } from '../../harness/world.ts';
 
 const test = suite('server upgrade');
@@ -103,6 +105,48 @@ for (const release of releasesSince('0.6.0'))
           throw error;
         } finally {
           for (const computer of [server, next]) await computer.die();
+        }
+      },
+      { trackerCount: 1, addresses: serverDataAddresses(release) },
+    ),
+  );
+
+for (const release of releasesSince('0.7.0'))
+  test(
+    `${release}: its second factor, audit trail and store are whole`,
+    inWorld(
+      async (world) => {
+        const server = new Computer(world, 'server');
+        const laptop = new Computer(world, 'laptop');
+        onLoopback(server, world);
+        const offsetMs = restoreWorldAtItsDate(serverDataOf(release), world);
+        laptop.env.MT_PEERD_ADDRESS = `${hostIn(world, 20)}:18000`;
+        const read = (name) => JSON.parse(readFileSync(join(world.dir, name), 'utf8'));
+        const { secret, recovery_codes, audit } = read('operator.json');
+        try {
+          await server.ok('server', 'start');
+          await laptop.fails('SECOND_FACTOR_NEEDED', 'join', read('addresses.json').invitation.code, 'olga', 'pw-olga');
+          const otp = new TOTP({ secret }).generate({ timestamp: Date.now() + offsetMs });
+          await laptop.ok('login', 'olga', 'pw-olga', '--otp', otp);
+          const { events } = await laptop.ok('operator', 'audit');
+          assert.ok(audit.events.length > 3);
+          for (const old of audit.events) {
+            const isKept = (row) =>
+              Object.keys(old).every((key) => JSON.stringify(row[key]) === JSON.stringify(old[key]));
+            safety.ok(events.some(isKept), JSON.stringify(old));
+          }
+          await until(
+            'the store serves its file',
+            async () => (await laptop.mt('cat', 'vault', 'deed.txt')).stdout === 'deed',
+          );
+          await laptop.ok('logout');
+          await laptop.ok('login', 'olga', 'pw-olga', '--otp', recovery_codes[0]);
+        } catch (error) {
+          console.error(server.logs());
+          throw error;
+        } finally {
+          await laptop.mt('daemon', 'stop');
+          await server.die();
         }
       },
       { trackerCount: 1, addresses: serverDataAddresses(release) },
