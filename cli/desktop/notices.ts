@@ -17,7 +17,7 @@ import type { Observation } from './status.ts';
 /** Bounds the wait for the trackers, which would delay the next observation. */
 const TRACKER_MS_MAX = 2_000;
 
-const storedSchema = v.array(
+export const storedStallsSchema = v.array(
   v.object({
     path: v.string(),
     cause: v.string(),
@@ -45,7 +45,7 @@ export class Notices {
     this.#file = pageFile(socket, 'standstills');
     this.#arrivals = new Arrivals(pageFile(socket, 'arrivals'));
     this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
-    this.#stalls = new Stalls(orNull(() => v.parse(storedSchema, JSON.parse(this.#stored))) ?? []);
+    this.#stalls = new Stalls(orNull(() => v.parse(storedStallsSchema, JSON.parse(this.#stored))) ?? []);
   }
 
   /**

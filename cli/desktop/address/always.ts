@@ -21,7 +21,7 @@ import { signAsClient, signAsServer } from './sign.ts';
 /** A local page that does not respond within this time counts as gone. */
 const ANSWER_MS_MAX = 2_000;
 
-const keptSchema = v.object({
+export const keptSchema = v.object({
   port: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),
   key: v.pipe(v.string(), v.regex(/^[\w-]{32,}$/)),
   /** Whether `mt daemon start` starts the page, and `mt daemon stop` stops it. */

@@ -2,6 +2,7 @@
 // one of those files changes, so a job does it (rules/files/holding-job.ts). A daemon has at most one job per content,
 // for its latest declaration.
 
+import { storedFormat } from '../../../codec/stored-format.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, type JobKey, removeJob, startJob } from '../model/jobs.ts';
@@ -26,6 +27,12 @@ export interface HoldingPosition {
   readonly hasChanged: boolean;
 }
 
+export const HOLDING_POSITION_FORMAT = storedFormat<HoldingPosition>({
+  declaration: ['declaration', storedFormat({ kind: 'kind', isFetch: 'isFetch', fallsBack: 'fallsBack' })],
+  after: 'after',
+  hasChanged: 'hasChanged',
+});
+
 /**
  * Returns the versions with this content if the command's budget covers them all. Otherwise starts a job and returns
  * none.
@@ -42,7 +49,10 @@ export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: str
   if (files.length > TWINS_FREE) state.budget -= files.length;
   if (files.length <= limit) return files;
   const start: HoldingPosition = { declaration, after: -1, hasChanged: false };
-  startJob(state, keyOf(declaration.kind, group, hash, daemon), { by: daemon.user.id, cursor: JSON.stringify(start) });
+  startJob(state, keyOf(declaration.kind, group, hash, daemon), {
+    by: daemon.user.id,
+    cursor: HOLDING_POSITION_FORMAT.stringify(start),
+  });
   return [];
 }
 

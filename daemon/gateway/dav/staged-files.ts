@@ -6,6 +6,7 @@ import { createReadStream } from 'node:fs';
 import type { ByteRange, ByteSink, FileNode } from '../../../codec/content/file-tree.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { lastName } from '../../../codec/group-path.ts';
+import { storedFormat } from '../../../codec/stored-format.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { Expected } from '../../../codec/tracker/app-rpc.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
@@ -44,6 +45,13 @@ interface Details {
   /** The target of the last attempt to publish the file. `expect` is 'nothing', 'anything' or a hash in hex. */
   readonly sentTo?: Omit<Publication, 'expect'> & { readonly expect: string };
 }
+
+export const DAV_UPLOAD_FORMAT = storedFormat<Details>({
+  mtimeMs: 'mtimeMs',
+  isCopy: 'isCopy',
+  vacated: ['vacated', storedFormat({ entry: 'entry', hash: 'hash' })],
+  sentTo: ['sentTo', storedFormat({ directory: 'directory', name: 'name', expect: 'expect', mtime_ms: 'mtime_ms' })],
+});
 
 export class StagedFiles {
   readonly #app: App;
@@ -97,7 +105,7 @@ export class StagedFiles {
   async put(slot: Slot, { mtimeMs, isCopy, ...content }: Content, vacated?: Details['vacated']): Promise<Staged> {
     const { owner, view, signal } = this.#app;
     this.#makeRoom();
-    const details = JSON.stringify({ mtimeMs, isCopy, vacated });
+    const details = DAV_UPLOAD_FORMAT.stringify({ mtimeMs, isCopy, vacated });
     // The file is not acknowledged until it has its name, so it starts as disposable: a crash must not leave a stranded
     // upload.
     const file = {
@@ -186,7 +194,7 @@ export class StagedFiles {
   #note(id: string, changes: Partial<Details>): void {
     const staged = this.#staging.get(id);
     if (!staged) throw nothingThere();
-    this.#staging.update(id, { details: JSON.stringify({ ...detailsOf(staged), ...changes }) });
+    this.#staging.update(id, { details: DAV_UPLOAD_FORMAT.stringify({ ...detailsOf(staged), ...changes }) });
   }
 
   /**
@@ -229,7 +237,7 @@ export function isStagedNode({ file_name }: FileNode): boolean {
 }
 
 function detailsOf({ details }: Staged): Details {
-  return JSON.parse(details);
+  return DAV_UPLOAD_FORMAT.parse(details);
 }
 
 function stored({ expect, ...rest }: Publication): NonNullable<Details['sentTo']> {

@@ -8,6 +8,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { decodeName } from '../../../codec/http/webdav.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
+import { storedFormat } from '../../../codec/stored-format.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -18,7 +19,7 @@ import { bodyOf, contentLengthOf, parseMtime, requireWholeBody, whileAllowed } f
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import type { Visit } from './link-visit.ts';
 import { ignoreRulesOf } from './member-api.ts';
-import { serveTus, type TusEndpoint } from './tus.ts';
+import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
 /** The allowance for a form's overhead: boundaries and headers. */
 const FORM_BYTES_MAX = 1024 * 1024;
@@ -35,6 +36,11 @@ interface Details {
   readonly name: string;
   readonly mtimeMs?: number | undefined;
 }
+
+export const LINK_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
+  metadata: 'metadata',
+  details: ['details', storedFormat({ name: 'name', mtimeMs: 'mtimeMs' })],
+});
 
 interface Arriving extends Details {
   readonly sizeBytes: number | null;
@@ -73,6 +79,7 @@ export class LinkUploads {
     const { spool, client } = this.#context;
     const { exchange, address, link } = visit;
     const endpoint: TusEndpoint<Details> = {
+      format: LINK_UPLOAD_FORMAT,
       path: `/d/${address.word}`,
       sender: senderOf(visit),
       sizeBytesMax: Math.min(link.room!.bytes, spool.sizeBytesMax),

@@ -7,6 +7,7 @@ import { type UploadCheck, uploadCheckSchema } from '../../../codec/control/page
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { groupPathSchema, parentOf } from '../../../codec/group-path.ts';
 import { idSchema } from '../../../codec/ids.ts';
+import { storedFormat } from '../../../codec/stored-format.ts';
 import { sha1TextSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -31,7 +32,7 @@ import {
 } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import { findListed, ignored, ignoreRulesOf, readSettings } from './member-api.ts';
-import { serveTus, type TusEndpoint } from './tus.ts';
+import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
 const uploadSchema = v.object({
   group_id: idSchema,
@@ -51,6 +52,15 @@ interface Details {
   readonly as_of?: number;
   readonly expect_sha1?: string;
 }
+
+export const MEMBER_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
+  metadata: 'metadata',
+  details: [
+    'details',
+    storedFormat({ expect: 'expect', mtime_ms: 'mtime_ms', as_of: 'as_of', expect_sha1: 'expect_sha1' }),
+  ],
+});
+
 type Target = Pick<Staged, 'group_id' | 'path'>;
 
 export function isTusPath(path: string): boolean {
@@ -94,6 +104,7 @@ export class MemberUploads {
     const { spool } = this.#context;
     const { client, userId: user_id } = browser;
     const endpoint: TusEndpoint<Details> = {
+      format: MEMBER_UPLOAD_FORMAT,
       path: TUS_PATH,
       sender: senderOf(browser),
       sizeBytesMax: spool.sizeBytesMax,

@@ -4,6 +4,7 @@
 import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
+import type { StoredFormat } from '../../../codec/stored-format.ts';
 import type { Publishing, Spool } from '../spool/spool.ts';
 import { type NewStaged, type Sender, STAGED_TTL_MS, type Staged } from '../spool/staging.ts';
 import { PublicError } from './errors.ts';
@@ -22,8 +23,15 @@ const NEVER = new AbortController().signal;
 
 export type Metadata = Readonly<Record<string, string>>;
 
+/** What is stored with an upload: its `Upload-Metadata` header, and the endpoint's details. */
+export interface TusRecord<Details> {
+  readonly metadata: string;
+  readonly details: Details;
+}
+
 /** The tus endpoint of one credential. `Details` is what it stores with each upload, as JSON. */
 export interface TusEndpoint<Details> {
+  readonly format: StoredFormat<TusRecord<Details>>;
   /** The endpoint's URL path. An upload's path is this, a slash and the id. */
   readonly path: string;
   readonly sender: Sender;
@@ -99,12 +107,12 @@ async function create<D>(call: Call<D>): Promise<void> {
   let staged = findRepeated();
   if (staged) {
     const { id } = staged;
-    if (staged.size_bytes !== sizeBytes || storedOf(staged).metadata !== text)
+    if (staged.size_bytes !== sizeBytes || endpoint.format.parse(staged.details).metadata !== text)
       throw new PublicError('INVALID_ARGUMENT', 'Another upload has this key');
     await endpoint.whileAllowed(staged, false, () => catchUp(call, id));
   } else {
     endpoint.reserve?.(sizeBytes);
-    const details = JSON.stringify({ metadata: text, details: admitted!.details });
+    const details = endpoint.format.stringify({ metadata: text, details: admitted!.details });
     staged = staging.add({ ...admitted!, ...endpoint.sender, key, details }, sizeBytes);
     await receiveNew(call, staged);
   }
@@ -171,7 +179,7 @@ async function publishIfWhole<D>(call: Call<D>, id: string, isChecked: boolean):
   // An upload that was already sent to the trackers must get their first response, whatever has changed since.
   const publishing = await call.endpoint.publishing(
     staged,
-    storedOf<D>(staged).details,
+    call.endpoint.format.parse(staged.details).details,
     isChecked || staged.state === 'sent',
   );
   await call.spool.publishStaged(id, { ...publishing, signal: NEVER });
@@ -185,7 +193,7 @@ function answer<D>(call: Call<D>, id: string, status: number): void {
   // Another request may have brought the last bytes meanwhile.
   if (!isPublished && offset_bytes === size_bytes) throw new MtError('OVERLOADED', 'The upload is being published');
   if (!isPublished) response.setHeader('upload-expires', new Date(touched_at + STAGED_TTL_MS).toUTCString());
-  if (status === 200) response.setHeader('upload-metadata', storedOf(staged).metadata);
+  if (status === 200) response.setHeader('upload-metadata', call.endpoint.format.parse(staged.details).metadata);
   response.writeHead(status, { 'upload-offset': offset_bytes, 'upload-length': size_bytes }).end();
 }
 
@@ -194,10 +202,6 @@ function find<D>({ spool, endpoint: { sender } }: Call<D>, id: string): Staged {
   const staged = spool.staging.get(id);
   if (staged?.kind !== sender.kind || staged.owner !== sender.owner) throw noSuchUpload();
   return staged;
-}
-
-function storedOf<D>({ details }: Staged): { metadata: string; details: D } {
-  return JSON.parse(details);
 }
 
 /** Parses a header as a number of bytes. @throws MtError INVALID_ARGUMENT */

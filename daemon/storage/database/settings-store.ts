@@ -31,7 +31,7 @@ const removedFolderSchema = v.object({
   records: v.pipe(v.array(exclusionSchema), v.readonly()),
 });
 
-const SETTINGS = {
+export const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,
   /** The cluster that last accepted the session. Only that cluster can revoke it. */

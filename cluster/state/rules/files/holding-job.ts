@@ -8,7 +8,7 @@ import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { hasFolder } from '../../tree/folders.ts';
 import { addHolder, fallBack, removeHolder } from '../../tree/holding.ts';
-import { type HoldingPosition, hasHoldJob, holdJobsOf, subjectOf } from '../../tree/holding-jobs.ts';
+import { HOLDING_POSITION_FORMAT, hasHoldJob, holdJobsOf, subjectOf } from '../../tree/holding-jobs.ts';
 import { placeOf } from '../../tree/versions.ts';
 
 /** What a fallback takes of a command's budget: it leaves a version, a span and an event. */
@@ -18,7 +18,7 @@ const ROWS_PER_FALLBACK = 2;
 export function continueHolding(tx: Transaction, group: Group, job: Job): boolean {
   const { state } = tx;
   const { hash, daemon } = subjectOf(state, job);
-  const { declaration, after, hasChanged } = JSON.parse(job.cursor) as HoldingPosition;
+  const { declaration, after, hasChanged } = HOLDING_POSITION_FORMAT.parse(job.cursor);
   // A computer that has left the group, or was retired, has no folder there.
   if (daemon === undefined || (declaration.kind === 'hold' && !hasFolder(daemon, group))) return true;
   const mayFallBack = declaration.kind === 'release' && declaration.fallsBack;
@@ -30,13 +30,13 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
   );
   if (page === undefined) {
     // A file that was published or restored behind the cursor may have inherited the holder, so a release ends with a pass that finds none.
-    job.setPosition({ declaration, after: -1, hasChanged: false });
+    job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: -1, hasChanged: false });
     return declaration.kind === 'hold' || !hasChanged;
   }
   const { files, until } = page;
   state.budget -= files.length * (mayFallBack ? ROWS_PER_FALLBACK : 1);
   const isListed = files.some(({ sharers }) => sharers.has(daemon));
-  job.setPosition({ declaration, after: until, hasChanged: hasChanged || isListed });
+  job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: until, hasChanged: hasChanged || isListed });
   if (declaration.kind === 'release') {
     releasePage(tx, daemon, files, mayFallBack && !hasHoldJob(state, group, hash));
     return false;
@@ -51,7 +51,7 @@ export function holdAheadOfJobs(tx: Transaction, file: File): void {
   for (const job of holdJobsOf(tx.state, group, file.content.manifestHash)) {
     if (file.completeCount > 0) return;
     const { daemon } = subjectOf(tx.state, job);
-    const { declaration } = JSON.parse(job.cursor) as HoldingPosition;
+    const { declaration } = HOLDING_POSITION_FORMAT.parse(job.cursor);
     if (declaration.kind === 'hold' && daemon !== undefined && hasFolder(daemon, group))
       holdPage(tx, group, daemon, [file], declaration.isFetch);
   }
