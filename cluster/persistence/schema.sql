@@ -1,7 +1,9 @@
--- One tracker's log. Its applied state is in another file (cluster/state/tables). Every row that is read back carries a checksum or a hash: SQLite alone does not notice a flipped byte.
--- Written by cluster/persistence only. Times are inside the commands (Unix ms, stamped by the leader), never columns of their own.
+-- One tracker's log. Its applied state is in another file (state-file.ts). Every row that is read back has a checksum
+-- or a hash, since SQLite alone does not detect a flipped byte.
+-- Written by cluster/persistence only. Times are inside the commands (Unix ms, stamped by the leader), never in
+-- columns of their own.
 
--- The log of commands. Rows at or below log_start.purged_index are history for audit; the consensus core does not see them.
+-- The log of commands. Rows at or below log_start.purged_index are kept for audits, and hidden from the consensus core.
 CREATE TABLE IF NOT EXISTS entries (
   log_index       INTEGER PRIMARY KEY, -- 1, 2, 3 …
   term            INTEGER NOT NULL,    -- Raft term of the leader that appended it
@@ -20,7 +22,7 @@ CREATE TABLE IF NOT EXISTS attachments (
   data      BLOB NOT NULL              -- codec/content/manifest.ts or manifest-pack.ts
 ) STRICT;
 
--- The same under log rules 1 to 3, as the releases of those rules store it: by content, and each manifest of a pack too.
+-- Manifests under log rules 1 to 3, as those releases store them: by content, and each manifest of a pack separately too.
 CREATE TABLE IF NOT EXISTS manifests (
   hash BLOB PRIMARY KEY,               -- SHA-256 of data
   data BLOB NOT NULL                   -- codec/content/manifest.ts

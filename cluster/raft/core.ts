@@ -1,41 +1,42 @@
 /**
- * The consensus core: Raft as a function of its inputs. It knows no clock, randomness (beyond a seed), promise, disk or socket;
- * ticks, messages and reports of finished writes go in, and what must be written, sent, applied and answered comes out. The
- * sources are Ongaro's thesis (sections are cited where they matter) and its implementers' known bugs: "scenario N", here and in
- * all of cluster/, is one of those that cluster/raft/SCENARIOS.md lists.
+ * The consensus core: Raft as a function of its inputs. It uses no clock, randomness (beyond a seed), promise, disk or
+ * socket. Its inputs are ticks, messages and reports of finished writes; its output is what must be written, sent,
+ * applied and returned to clients. The sources are Ongaro's thesis (sections are cited where they matter) and the known
+ * bugs of other implementations. "Scenario N", here and in all of cluster/, refers to cluster/raft/SCENARIOS.md.
  *
- * THE DRIVER'S LOOP
+ * The driver's loop:
  *
  *     raft = createRaft(config, initial, logReader)
  *     forever:
- *       collect inputs: ticks, messages, proposals, reads, finished writes and applies     (as many as are there)
+ *       collect all pending inputs: ticks, messages, proposals, reads, finished writes and applies
  *       out = raft.step(inputs)
- *       1. send out.sendNow                              they promise nothing; a leader's appends overtake its own write
+ *       1. send out.sendNow (these promise nothing, so a leader's appends may overtake its own write)
  *       2. queue out.write, if any, for the disk; queue out.sendAfterDurable behind it
- *       3. start a stream for each of out.snapshotsToSend; report snapshot_sent when it ended, well or not
+ *       3. start a stream for each of out.snapshotsToSend; report snapshot_sent when it succeeds or fails
  *       4. queue out.commit for the state machine: raft.entries(lo, hi, maxBytes), apply, report applied
- *       5. answer out.accepted (remember index → request), refused, unknown ("outcome unknown", never "failed"), reads
- *          (serve each once applied >= its index), transfer; note roleChange, membership
+ *       5. handle out.accepted (remember index → request), refused, unknown ("outcome unknown", never "failed"),
+ *          reads (serve each once applied >= its index), transfer, roleChange and membership
  *     the disk, one write after another in the order of their ids:
- *       one durable transaction: hardState, snapshot, truncateFrom, append; then send what is queued behind it and report
- *       persisted(id). Several queued writes may share a transaction.
+ *       one durable transaction: hardState, snapshot, truncateFrom, append; then send what is queued behind it and
+ *       report persisted(id). Several queued writes may share a transaction.
  *
- * What the driver owes the core:
- * - `sendAfterDurable` leaves when every write handed out so far is durable, also when its own output has no write.
- * - A failed write is never reported persisted. An fsync error ends the process. A full disk: keep the write and all after it,
- *   input disk=full, retry in order, disk=ok when they are through.
- * - Entries of out.commit are durable here. A reply to a client waits until its entry is applied.
- * - Of an incoming snapshot, first take and verify every byte, then input the install_snapshot message, and keep the bytes
- *   until a write names that snapshot, the node's applied index passes it, or a newer one is input. Applying is then at rest.
- *   Installing is part of the write and sets the applied index; truncateFrom comes with it and removes the rest of the log.
- * - One outgoing snapshot stream per node: a new request for the same node replaces the old stream, which is not reported.
- *   Every other one is, with the index of the snapshot that was really sent, ok or not.
- * - The log may be purged through an index that a durable snapshot covers, never further. Leave some entries behind it,
- *   and what a running stream's receiver will need next, or a slow one will need snapshot after snapshot.
- * - Ticks come from a monotonic clock. After a pause, input the messages that piled up before the ticks, and few ticks.
- * - Messages come from authenticated connections (`from` is who it says), checked by codec/cluster/raft-messages.ts, with the id of
- *   this node as `to`. They may be lost, repeated and reordered.
- * - An exception out of `step` means a broken promise. Stop the process; do not step again.
+ * What the driver must guarantee:
+ * - `sendAfterDurable` is sent once every write so far is durable, even if its own output has no write.
+ * - A failed write is never reported as persisted. On an fsync error the process exits. On a full disk, keep the write
+ *   and all later ones, input disk=full, retry in order, and input disk=ok when they have succeeded.
+ * - The entries of out.commit are durable locally. A reply to a client waits until its entry is applied.
+ * - Receive and verify all of an incoming snapshot before inputting its install_snapshot message. Keep the bytes until
+ *   a write names that snapshot, the node's applied index passes it, or a newer snapshot is input. No entries are being
+ *   applied when a write names it. Installing is part of that write and sets the applied index; the write's
+ *   truncateFrom removes the rest of the log.
+ * - There is one outgoing snapshot stream per node. A new request for the same node replaces the old stream, which is
+ *   not reported. Every other stream is reported, successful or not, with the index of the snapshot actually sent.
+ * - The log may be purged through an index that a durable snapshot covers, never further. Keep some earlier entries,
+ *   and those that a running stream's receiver needs next, or a slow follower will need snapshot after snapshot.
+ * - Ticks come from a monotonic clock. After a pause, input the queued messages first, and then only a few ticks.
+ * - Messages come from authenticated connections (`from` is genuine), are validated by codec/cluster/raft-messages.ts,
+ *   and have this node's id as `to`. They may be lost, duplicated and reordered.
+ * - An exception from `step` means that an invariant is violated. Stop the process; do not step again.
  */
 import {
   campaignNow,
