@@ -60,7 +60,7 @@ async function runOrShow(args: TrackerArguments): Promise<void> {
   else await runAlsoAtLogin(args);
 }
 
-/** The entry is written once its arguments have started a tracker, or when that tracker runs already. */
+/** Starts the tracker, unless it is already running, and only then registers it to start at login. */
 async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
   await runTracker(args).catch((error: unknown) => {
     if (!isMtError(error, 'DATA_DIR_LOCKED')) throw error;
@@ -120,7 +120,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     onRelayed: relay?.accept,
   });
   returnMemoryWhenIdle(() => {
-    // A tracker in standby has none.
+    // A tracker in standby has no state.
     const state = orNull(() => supervisor.tracker?.engine?.state);
     state?.directories.clearCache();
     for (const table of state?.storage.tables ?? []) table.clearCache();
@@ -180,7 +180,7 @@ function reload(log: Logger): void {
   log.info({ logLevel }, 'the log level was read again');
 }
 
-/** The line `quit` at the terminal stops the tracker too. End of file on stdin means nothing. */
+/** Stops the tracker when the line `quit` is typed at the terminal. End of file on stdin is ignored. */
 function onQuitLine(stop: () => void): void {
   if (!isForeground()) return; // reading a terminal from the background would suspend us
   process.stdin.on('error', () => {});

@@ -1,10 +1,11 @@
-// The pace of a cluster: the factor by which its daemons slow their heartbeats and keepalives, so that the trackers' idle work does not grow
-// with their number. A tracker names it in the answer to a heartbeat, since protocol 6. Daemons of earlier releases always have pace 1.
+// A cluster's pace: the factor by which its daemons slow their heartbeats and keepalives, so that the trackers' idle
+// work does not grow with their number. Since protocol 6, a heartbeat's response carries it. Daemons of earlier
+// releases always have pace 1.
 import { HEARTBEAT_MS, LEASE_MS } from '../limits.ts';
 
 /** The online daemons for each step of the pace. */
 const DAEMONS_PER_STEP = 1_000;
-/** A heartbeat every 30 s. Routers forget an idle connection after a few minutes. */
+/** The slowest pace: a heartbeat every 30 s. Routers drop an idle connection after a few minutes. */
 const PACE_MAX = 10;
 /** A lease grows by this many times as much as the pause between two heartbeats. */
 const LEASE_HEARTBEATS = 3;

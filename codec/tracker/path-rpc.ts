@@ -8,7 +8,7 @@ import type { Api } from '../wire/rpc.ts';
 import { directoryTotalsSchema } from './browse-rpc.ts';
 import { ofVersion } from './tracker-events.ts';
 
-/** The most holders in one answer. They are only named in a message. */
+/** The most holders in one response. They are only used in a message. */
 export const HOLDERS_REPORTED_MAX = 100;
 
 /** Whether a computer with a complete copy is online, all of them are offline, or there is none. */
@@ -39,11 +39,11 @@ const pathRowSchema = v.strictObject({
 });
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 
-/** `online`: one of the user's daemons with a copy is. */
+/** A user with a complete copy. `online`: one of the user's daemons with a copy is online. */
 const remoteHolderSchema = v.strictObject({ user_id: idSchema, online: v.boolean() });
 export type RemoteHolderRow = v.InferOutput<typeof remoteHolderSchema>;
 
-/** `path` '' is the top. `revision` null is the newest, which the result then names. */
+/** A path at a revision. `path` '' is the root. A null `revision` means the newest, which the result then names. */
 const pathFields = {
   session: tokenSchema,
   group_id: idSchema,
@@ -54,12 +54,15 @@ const pathFields = {
 export const detailedEntry = { detailed: v.optional(v.boolean()) };
 
 export const pathReads = {
-  /** The entry at `path`, or else the file, bundle or symlink among its ancestors. Null if there is neither, and for the top. */
+  /**
+   * Returns the entry at `path`, or else the file, bundle or symlink among its ancestors. Null for neither, and for the
+   * root.
+   */
   find_entry: {
     params: v.strictObject({ ...pathFields, ...detailedEntry }),
     result: v.strictObject({ revision: countSchema, entry: v.nullable(pathRowSchema) }),
   },
-  /** A directory's children, sorted by path. Pass `next` as `from`, with the first page's revision, until it is null. */
+  /** Lists a directory's children by path. Pass `next` as `from`, with the first page's revision, until it is null. */
   list_directory: {
     params: v.strictObject({ ...pathFields, ...detailedEntry, from: v.nullable(pathTextSchema) }),
     result: v.strictObject({
@@ -69,14 +72,14 @@ export const pathReads = {
     }),
   },
   /**
-   * Where a file that was meant for `path` at `revision` belongs now, after the moves of the directories above it. `similar`: an entry
-   * whose name differs only in case from the file's, or from that of a directory that it would create.
+   * Returns where a file meant for `path` at `revision` belongs now, after its ancestors' moves. `similar` is an entry
+   * whose name differs only in case from the file's, or from a directory's that it would create.
    */
   follow_path: {
     params: v.strictObject(pathFields),
     result: v.strictObject({ revision: countSchema, path: pathTextSchema, similar: v.optional(pathTextSchema) }),
   },
-  /** The users with a complete copy of a content, online or not. */
+  /** Lists the users with a complete copy of a content, online or not. */
   list_holders: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     result: v.strictObject({ holders: v.array(remoteHolderSchema) }),

@@ -6,14 +6,17 @@ import { nothing } from './logged-commands.ts';
 import { colleagueSchema, namedSchema, ofDisplayName, ownGroupSchema } from './people-api.ts';
 
 export const peopleReads = {
-  /** The user's groups, without those from which this computer was retired. `watch_session` reports a new one in `epochs`. */
+  /**
+   * Lists the user's groups, except those from which this computer was retired. `watch_session` reports new groups in
+   * `epochs`.
+   */
   list_own_groups: listing({}, { groups: v.array(ownGroupSchema) }),
-  /** The user, and the members of the user's groups. */
+  /** Lists the user and the members of the user's groups. */
   list_colleagues: listing({}, { colleagues: v.array(colleagueSchema) }),
   find_display_name: {
     params: v.strictObject({ session: tokenSchema, of: namedSchema }),
     result: v.strictObject(ofDisplayName),
   },
-  /** Needs no session, because the login pages show it. */
+  /** Returns the server's display name. It needs no session, because the login pages show it. */
   read_server_name: { params: nothing, result: v.strictObject(ofDisplayName) },
 };

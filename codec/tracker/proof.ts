@@ -1,6 +1,7 @@
-// Fresh proof (log rules 4): before a daemon deletes a content that the group needs, it asks other daemons to check their copies.
+// Fresh proof (log rules 4): before a daemon deletes a content that the group needs, other daemons must verify their
+// copies.
 //
-//   locate_holders ──▶ tracker        who is listed, and the log index at which that was so
+//   locate_holders ──▶ tracker        the listed holders, and the log index of that list
 //   confirm ──▶ each holder           peer-messages.ts
 //   commit {evict, proof} ──▶ log     tree-rpc.ts: refused unless the confirming daemons still hold the content
 import * as v from 'valibot';
@@ -9,7 +10,7 @@ import type { Api } from '../wire/rpc.ts';
 import { peerSchema } from './reach.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
-/** The copies of one `confirm` frame: each takes its path and at most this many bytes more. */
+/** The most bytes that one copy takes in a `confirm` frame, apart from its path. */
 export const CONFIRM_ITEM_BYTES = 40;
 export const CONFIRM_BYTES_MAX = 16 * 1024;
 
@@ -17,7 +18,9 @@ export const CONFIRM_BYTES_MAX = 16 * 1024;
 export const confirmerEntries = {
   peer: peerSchema,
   items: v.array(countSchema),
-  /** Since protocol 6: versions of a snapshot, for which only its archive counts. An older daemon does not ask about them. */
+  /**
+   * Since protocol 6: versions in a snapshot, for which only the holder's archive counts. An older daemon ignores them.
+   */
   archived_items: v.optional(v.array(countSchema)),
 };
 
@@ -29,17 +32,17 @@ export const proofReads = {
       hashes: v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX)),
     }),
     result: v.strictObject({
-      /** The log index that this answer reflects. */
+      /** The log index that this response reflects. */
       index: countSchema,
       /** For each content, how many other daemons are listed with a complete copy, online or not. */
       copies: v.array(countSchema),
       /** Since protocol 6. For each content, the name of a snapshot that has it. */
       snapshots: v.optional(v.array(v.nullable(v.string()))),
-      /** At most CONFIRMERS_MAX online ones, those with the most contents first. */
+      /** At most CONFIRMERS_MAX online holders, those with the most contents first. */
       holders: v.array(
         v.strictObject({
           ...confirmerEntries,
-          /** One version that it has. Its ticket opens a link to the peer. */
+          /** One version that the holder has, whose ticket opens a connection to it. */
           file_name: fileNameSchema,
           manifest_hash: sha256Schema,
         }),

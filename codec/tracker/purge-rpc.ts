@@ -14,7 +14,7 @@ export const purgeEntries = {
   from: v.nullable(v.pipe(v.string(), v.maxLength(8_192))),
 };
 export const purgeResultSchema = v.strictObject({
-  /** The paths that have had a file or a link. */
+  /** The number of paths that have had a file or a symlink. */
   files: countSchema,
   versions: countSchema,
   next: v.nullable(v.string()),
@@ -40,7 +40,7 @@ const itemSchema = v.strictObject({ path: v.nullable(groupPathSchema), hash: sha
 export type PurgeItem = v.InferOutput<typeof itemSchema>;
 
 export const purgeReads = {
-  /** What that step of `purge` would do. It fails as the command would. */
+  /** Previews one step of `purge`. It fails as the command would. */
   preview_purge: {
     params: v.strictObject({ session: tokenSchema, ...purgeEntries }),
     result: v.strictObject({

@@ -42,7 +42,7 @@ export const peerSchema = v.strictObject({
 });
 export type PeerInfo = v.InferOutput<typeof peerSchema>;
 
-/** All known addresses of a peer, the likeliest first. */
+/** Returns all known addresses of a peer, the likeliest first. */
 export function addressesOf({ address, reach }: PeerInfo): Address[] {
   return [address, ...(reach?.addresses ?? [])];
 }
@@ -60,7 +60,7 @@ export const meetingSchema = v.strictObject({
 });
 export type Meeting = v.InferOutput<typeof meetingSchema>;
 
-/** A connection reversal request: a peer wants a file but cannot reach this daemon, and asks to be dialled. */
+/** A connection reversal request: a peer wants a file but cannot reach this daemon, which should dial it instead. */
 export const callSchema = v.strictObject({
   /** Chosen by the caller. It is sent back in the first frame, so that the caller can match the connection. */
   call: tokenSchema,

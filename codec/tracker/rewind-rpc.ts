@@ -1,5 +1,5 @@
-// The conversation between a daemon and the trackers about earlier states of a group's tree (log rules 3): rewinds and named snapshots.
-// Part of tracker-rpc.ts.
+// The tracker API for earlier states of a group's tree (log rules 3): rewinds and named snapshots. Part of
+// tracker-rpc.ts.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
@@ -33,7 +33,7 @@ export const revertEntries = {
   group_id: idSchema,
   reverts: v.pipe(v.array(revertSchema), v.maxLength(REVERTS_MAX)),
 };
-/** The other reverts were applied. */
+/** The reverts that were refused. All others were applied. */
 export const revertResultSchema = v.strictObject({
   refused: v.array(v.strictObject({ index: countSchema, reason: v.string() })),
 });
@@ -63,9 +63,9 @@ export const snapshotRowSchema = v.strictObject({
   size: countSchema,
   user_id: idSchema,
   at: countSchema,
-  /** Daemons that have every file of it, online or not. */
+  /** The number of daemons that have every file of the snapshot, online or not. */
   copies: countSchema,
-  /** Files of it that no daemon has. */
+  /** The number of the snapshot's files that no daemon has. */
   unavailable: countSchema,
 });
 export type SnapshotRow = v.InferOutput<typeof snapshotRowSchema>;
@@ -88,7 +88,7 @@ const groupFields = { session: tokenSchema, group_id: idSchema };
 const cursor = v.nullable(groupPathSchema);
 
 export const rewindReads = {
-  /** `revision` is the moment's, `current` the tree's. */
+  /** Resolves a moment to its `revision`. `current` is the tree's newest. */
   resolve_moment: {
     params: v.strictObject({ ...groupFields, moment: momentSchema }),
     result: v.strictObject({
@@ -100,8 +100,8 @@ export const rewindReads = {
     }),
   },
   /**
-   * The paths at or below `path` that differ from `revision`, sorted. A path that changed after `until` is `overridden`.
-   * Fails with FORBIDDEN or LOCKED if the caller may not revert one of them.
+   * Lists the paths at or below `path` that differ from `revision`, sorted. A path that changed after `until` is
+   * `overridden`. Fails with FORBIDDEN or LOCKED if the caller may not revert one of them.
    */
   list_differences: {
     params: v.strictObject({
@@ -116,14 +116,14 @@ export const rewindReads = {
     }),
     result: v.strictObject({ differences: v.array(differenceSchema), next: cursor }),
   },
-  /** Oldest first. */
+  /** Lists a group's snapshots, oldest first. */
   list_snapshot_names: { params: v.strictObject(groupFields), result: v.strictObject({ names: v.array(idSchema) }) },
-  /** Null: the tracker is still reading the snapshot; ask again. */
+  /** Returns a snapshot's summary, or null while the tracker is still reading it. Call again then. */
   describe_snapshot: {
     params: v.strictObject({ ...groupFields, name: idSchema }),
     result: v.strictObject({ snapshot: v.nullable(snapshotRowSchema) }),
   },
-  /** Sorted by path. */
+  /** Lists a snapshot's entries by path. */
   list_snapshot_entries: {
     params: v.strictObject({ ...groupFields, name: idSchema, after: cursor }),
     result: v.strictObject({ revision: countSchema, entries: v.array(snapshotEntrySchema), next: cursor }),

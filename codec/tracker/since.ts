@@ -6,7 +6,7 @@ import type { Schema } from '../wire/rpc-types.ts';
 
 interface Mark {
   readonly rules: number;
-  /** Without it, every value is new. */
+  /** Selects the values that need these rules. Without it, all do. */
   readonly isNew: ((value: never) => boolean) | undefined;
 }
 
@@ -25,7 +25,7 @@ interface Parts {
 }
 
 /**
- * The schema, marked as existing since these rules.
+ * Returns the schema, annotated with the log rules that introduced it.
  *
  *   a command   since(5, v.strictObject({ … }))
  *   a field     live: since(5, v.optional(v.boolean()))
@@ -39,7 +39,7 @@ export function since<S extends Schema>(
   return { ...schema, marks: [...((schema as Parts).marks ?? []), { rules, isNew }] };
 }
 
-/** The earliest rules under which the schema accepts this value. The value must have passed the schema. */
+/** Returns the earliest rules under which the schema accepts this value. The value must have passed the schema. */
 export function rulesNeeded(schema: Schema, value: unknown): number {
   if (!isMarked(schema)) return 1;
   const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as Parts;
@@ -70,7 +70,7 @@ function optionOf(options: readonly Schema[], key: unknown, fields: Readonly<Rec
 
 const markedSchemas = new WeakMap<Schema, boolean>();
 
-/** Whether the schema or any part of it has a mark. Most have none, and their values need no visit. */
+/** Reports whether the schema or any part of it is annotated. Most are not, and their values need no visit. */
 function isMarked(schema: Schema): boolean {
   return getOrInsert(markedSchemas, schema, () => {
     const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Parts;

@@ -65,7 +65,7 @@ export const eventMethods = {
       purged_groups: v.optional(v.array(idSchema)),
       /** Groups the user is no longer a member of: its shares there have ended. */
       left_groups: v.array(idSchema),
-      /** This very session was ended (logout elsewhere, revoked). */
+      /** This session itself was logged out or revoked. */
       session_ended: v.boolean(),
       /** The cluster's members when they changed, else null. */
       trackers: v.nullable(v.array(v.strictObject({ number: countSchema, address: addressSchema }))),

@@ -2,8 +2,8 @@
 import type { Address } from '../ids.ts';
 
 /**
- * Stands for its source address, which nobody may be told to dial. Released daemons require an address, and TCP refuses this one without
- * sending a packet.
+ * The placeholder for a tunnelled daemon's source address, which no peer may dial. Released daemons require an address,
+ * and TCP refuses this one without sending a packet.
  */
 export const SEEN_IN_TUNNEL: Address = { host: '255.255.255.255', port: 9 };
 

@@ -10,7 +10,7 @@ interface NamedFlags {
   readonly server?: boolean | undefined;
 }
 
-/** @returns null without any of the flags. @throws MtError USAGE, INVALID_NAME */
+/** Parses --group, --user or --server, and returns null without any. @throws MtError USAGE, INVALID_NAME */
 export function parseNamed({ group, user, server }: NamedFlags): Named | null {
   const named: Named[] = [];
   if (group !== undefined) named.push({ kind: 'group', id: requireId('group', group) });
@@ -20,7 +20,7 @@ export function parseNamed({ group, user, server }: NamedFlags): Named | null {
   return named[0] ?? null;
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Normalises and validates a display name. @throws MtError INVALID_ARGUMENT */
 export function parseDisplayName(typed: string): string {
   const name = tidyDisplayName(typed);
   const problem = displayNameProblem(name);

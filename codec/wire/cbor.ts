@@ -36,7 +36,10 @@ export function decodeCbor<S extends v.GenericSchema>(
   return checkSchema(value, schema, what);
 }
 
-/** @throws MtError PROTOCOL naming the first field that does not fit, never its value (it may be a secret). */
+/**
+ * Validates a value against a schema.
+ * @throws MtError PROTOCOL naming the first invalid field, but never its value, which may be a secret.
+ */
 export function checkSchema<S extends v.GenericSchema>(value: unknown, schema: S, what: string): v.InferOutput<S> {
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (result.success) return result.output;
@@ -66,7 +69,7 @@ function decodeItem(reader: { readonly bytes: Uint8Array; at: number }): unknown
   return encoder.decode(bytes.subarray(start, reader.at));
 }
 
-/** Walks the bytes once without building anything. */
+/** Checks the document's structure and limits in one pass, without building any value. */
 function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrderMark: boolean } {
   const fail = (why: string): never => {
     throw new MtError('PROTOCOL', `${what} is not acceptable CBOR: ${why}`);
@@ -74,7 +77,8 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrder
   let at = 0;
   let items = 0;
   let hasByteOrderMark = false;
-  // remaining[d] = items still due at depth d; an explicit stack, so that nesting cannot overflow ours.
+  // remaining[d] is the number of items still expected at depth d. An explicit stack, so that nesting cannot overflow
+  // the call stack.
   const remaining: number[] = [1];
   while (remaining.length > 0) {
     const depth = remaining.length - 1;

@@ -8,15 +8,15 @@ import { PAGE_ITEMS_MAX } from '../limits.ts';
 export type Row<E extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<E, undefined>>;
 
 /**
- * A field that a row lacks is undefined in its column. A column that no row has may be missing. Hashes are
- * concatenated.
+ * Rows in column form. A field that a row lacks is undefined in its column. A column that no row has may be missing.
+ * Hashes are concatenated.
  */
 export type Columns<R> = {
   readonly [K in keyof R]: R[K] extends Uint8Array | undefined ? Uint8Array : readonly R[K][];
 };
 type AnyColumns = Record<string, readonly unknown[] | Uint8Array | undefined>;
 
-/** Columns of rows with these entries. Bytes in them have a fixed length. */
+/** Returns the schema of the column form of rows with these fields. Byte fields must have a fixed length. */
 export function columnsSchema<const E extends v.ObjectEntries>(entries: E): v.GenericSchema<Columns<Row<E>>> {
   const columnOf = (entry: v.GenericSchema) => {
     const isColumn = (list: unknown) => Array.isArray(list) && list.length <= PAGE_ITEMS_MAX && isColumnOf(entry, list);
@@ -52,7 +52,9 @@ function isBytes(entry: v.GenericSchema): boolean {
   return wrapped ? isBytes(wrapped) : pipe?.[0].type === 'instance';
 }
 
-/** A value that equals the one before it needs no second check. */
+/**
+ * Reports whether every value matches the field's schema. A value that equals the previous one is not checked again.
+ */
 function isColumnOf(entry: v.GenericSchema, list: readonly unknown[]): boolean {
   let before: unknown;
   return list.every((value, at) => {
@@ -66,7 +68,7 @@ function countOf(lists: AnyColumns): number {
   return Math.max(0, ...Object.values(lists).map((list) => (Array.isArray(list) ? list.length : 0)));
 }
 
-/** The wire form. The first column is never collapsed, since it gives the row count. */
+/** Converts columns to their wire form. The first column is never collapsed, since it gives the row count. */
 export function pack<C extends object>(columns: C): C {
   const packed = Object.entries(columns as AnyColumns).map(([key, list], at) => {
     if (!Array.isArray(list)) return [key, list];
@@ -96,7 +98,10 @@ function split(bytes: Uint8Array, count: number): Uint8Array[] {
   return Array.from({ length: count }, (_, at) => bytes.subarray(at * size, (at + 1) * size));
 }
 
-/** @param entries those of the rows' schema: other fields of a row are left out. */
+/**
+ * Converts rows to columns.
+ * @param entries the fields of the rows' schema. Other fields of a row are omitted.
+ */
 export function toColumns<const E extends v.ObjectEntries>(entries: E, rows: readonly Row<E>[]): Columns<Row<E>> {
   const columns: AnyColumns = {};
   for (const [key, entry] of Object.entries(entries)) {

@@ -15,7 +15,7 @@ const TURN_MS_MAX = 2;
 export interface Lane {
   /** Runs `job` now or later, in this lane's order. The job calls `done` when all its work has ended. */
   push(job: (done: () => void) => void, sizeBytes: number): void;
-  /** Jobs that wait, and the bytes that they hold. */
+  /** The number of queued jobs, and their total size. */
   readonly waiting: number;
   readonly waitingBytes: number;
   /** Rechecks whether this lane may run. */
@@ -43,12 +43,12 @@ interface LaneState extends Lane {
 export class FairCalls {
   /** Lanes with jobs that may run, longest waiting first. */
   readonly #ring: LaneState[] = [];
-  /** Lanes whose turn came while the limits were reached. They continue when a job ends or stops counting. */
+  /** Lanes that were due to run while the limits were reached. They continue when a job finishes or stops counting. */
   readonly #held: LaneState[] = [];
-  /** A large job is waiting for capacity, which no other large job may take first. */
+  /** Whether a large job is waiting for capacity, which no other large job may take first. */
   #isLargeHeld = false;
   #holding: NodeJS.Timeout | null = null;
-  /** In starting order. Those before `#oldest` no longer count. */
+  /** Recently started jobs, oldest first. Those before `#oldest` no longer count against the limits. */
   #begun: Begun[] = [];
   #oldest = 0;
   #atWork = 0;
@@ -62,7 +62,11 @@ export class FairCalls {
     return this.#waitingBytes;
   }
 
-  /** @param isReady whether the lane's next job may run: not while too many of its earlier ones are still under way. */
+  /**
+   * Creates the queue of one connection.
+   * @param isReady reports whether the lane's next job may run; false while too many of its earlier jobs are still
+   * running.
+   */
   lane(isReady: () => boolean): Lane {
     const jobs: Job[] = [];
     let waitingBytes = 0;
@@ -168,7 +172,7 @@ export class FairCalls {
     this.#schedule();
   }
 
-  /** The deadline of this event loop turn's work. The first call in a turn sets it. */
+  /** Returns the deadline of this event loop turn's work. The first call in a turn sets it. */
   #turnEnd(): number {
     if (this.#turnEndsAt === 0) {
       this.#turnEndsAt = performance.now() + TURN_MS_MAX;

@@ -32,7 +32,7 @@ export function encodeFrameHeader(type: string, payloadSize: number): Buffer {
   return header;
 }
 
-/** Header and payload in one buffer, for small payloads. */
+/** Encodes the header and the payload into one buffer, for small payloads. */
 export function encodeFrame(type: string, payload: Uint8Array): Buffer {
   const headerSize = FRAME_PRELUDE_SIZE + type.length + 4;
   const frame = Buffer.allocUnsafe(headerSize + payload.length);
@@ -91,7 +91,7 @@ function readType(bytes: Uint8Array, size: number): string {
   return type;
 }
 
-/** Only valid types are cached, so an attacker cannot grow the list. */
+/** Interns a frame type. Only valid types are passed, so an attacker cannot grow the list. */
 function rememberType(type: string): void {
   const known = knownTypes[type.length]!;
   if (!known.includes(type)) known.push(type);
@@ -109,9 +109,9 @@ function checkMarker(bytes: Uint8Array): void {
 }
 
 /**
- * A push parser: accepts the bytes in any split, and emits whole frames. Memory is bounded by twice the received bytes
- * of one allowed frame, and time is linear in them, however small the chunks are. `payloadMax(type)` gives the largest
- * payload of a type, or undefined for a type that this conversation does not have. An emitted payload may alias its
+ * A push parser: accepts bytes in chunks of any size, and emits whole frames. Memory is bounded by twice the received
+ * bytes of one allowed frame, and time is linear in them, however small the chunks are. `payloadMax(type)` returns the
+ * largest payload of a type, or undefined for a type that this protocol does not have. An emitted payload may alias its
  * chunk, so copy whatever must outlive the callback.
  */
 export class FrameParser {
@@ -130,17 +130,20 @@ export class FrameParser {
     this.#onFrame = onFrame;
   }
 
-  /** Whole frames so far. */
+  /** The number of complete frames so far. */
   get frameCount(): number {
     return this.#frameCount;
   }
 
-  /** Bytes held of an unfinished frame. */
+  /** The number of buffered bytes of an incomplete frame. */
   get heldSize(): number {
     return this.#heldSize;
   }
 
-  /** @throws MtError PROTOCOL or TOO_LARGE. The connection must then be closed, since the framing is lost. */
+  /**
+   * Parses a chunk, and emits the frames that it completes.
+   * @throws MtError PROTOCOL or TOO_LARGE. The connection must then be closed, since the framing is lost.
+   */
   push(chunk: Buffer): void {
     if (this.#dead) return;
     try {
@@ -155,7 +158,7 @@ export class FrameParser {
     }
   }
 
-  /** Completes the held frame as far as the chunk goes. Returns how many of its bytes were taken. */
+  /** Continues the buffered frame from the chunk. Returns the number of bytes consumed. */
   #continue(chunk: Buffer, at: number): number {
     const size = Math.min(this.#need - this.#heldSize, chunk.length - at);
     this.#hold(chunk.subarray(at, at + size));
@@ -189,7 +192,10 @@ export class FrameParser {
     }
   }
 
-  /** The frame at `bytes[0]` if it is complete, else the number of bytes that are needed to continue. */
+  /**
+   * Returns the header of the frame at `bytes[0]` if the frame is complete, else the number of bytes that are needed to
+   * continue.
+   */
   #frameAt(bytes: Buffer): FrameHeader | number {
     const header = readFrameHeader(bytes);
     if (typeof header === 'number') return header;
@@ -204,8 +210,8 @@ export class FrameParser {
   }
 
   /**
-   * Copies, since keeping a chunk would keep all its memory alive. The buffer doubles, so it is never more than twice
-   * the received size.
+   * Appends bytes to the buffer. They are copied, since keeping a chunk would keep all its memory alive. The buffer
+   * doubles, so it is never more than twice the received size.
    */
   #hold(bytes: Buffer): void {
     const size = this.#heldSize + bytes.length;

@@ -1,5 +1,5 @@
-// The first frame of every conversation, in both directions. Each side says which versions of the protocol it speaks. If they have none
-// in common, the connection ends with a clear error.
+// Version negotiation. The first frame of every connection, in both directions, has the protocol versions that its
+// sender supports. If the two sides have none in common, the connection closes with a clear error.
 import * as v from 'valibot';
 import { MtError } from '../errors.ts';
 import { countSchema } from '../ids.ts';
@@ -11,8 +11,8 @@ export type VersionRange = v.InferOutput<typeof versionRangeSchema>;
 export const OWN_VERSIONS: VersionRange = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
 
 /**
- * The highest version both sides speak.
- * @throws MtError PROTOCOL_VERSION when there is none.
+ * Returns the highest version that both sides support.
+ * @throws MtError PROTOCOL_VERSION if there is none.
  */
 export function agreeOnVersion(own: VersionRange, other: VersionRange): number {
   const version = Math.min(own.max, other.max);

@@ -1,5 +1,5 @@
-// Keepalives: detects a peer that no longer answers probes, or no longer reads. It knows no frames, and only tells its
-// owner when to probe and when to close.
+// Keepalives: detects a peer that no longer responds to probes, or no longer reads. This module handles no frames; it
+// only notifies its owner when to probe and when to close.
 import {
   FRAME_BYTES_PER_MS_MIN,
   FRAME_MS_MAX,
@@ -14,7 +14,10 @@ export type Every = (intervalMs: number, work: () => void) => { stop(): void };
 export interface KeepAliveTimes {
   readonly probeMs: number;
   readonly lostMs: number;
-  /** By default each connection has its own phase, which spreads the checks of a server's many connections. */
+  /**
+   * A custom timer. By default each connection has its own phase, which spreads the checks of a server's many
+   * connections.
+   */
   readonly every?: Every | undefined;
 }
 
@@ -26,10 +29,10 @@ const everyFromNow: Every = (intervalMs, work) => {
 export interface KeepAliveOwner {
   probe(): void;
   giveUp(why: string): void;
-  /** True while this side does not read. Silence is then ignored. */
+  /** Reports whether this side has paused reading. The peer's inactivity is then ignored. */
   isPaused(): boolean;
   unsentBytes(): number;
-  /** The incomplete frame: the number of frames before it, and how many of its bytes have arrived. */
+  /** Describes the incomplete frame: the number of frames before it, and how many of its bytes have arrived. */
   unfinished(): { readonly frame: number; readonly bytes: number };
 }
 
@@ -56,18 +59,18 @@ export class KeepAlive {
     return this.#heardAt;
   }
 
-  /** Called when data arrives or reading resumes. */
+  /** Records that data has arrived or that reading has resumed. */
   heard(): void {
     this.#heardAt = performance.now();
     this.#probed = false;
   }
 
-  /** Called when output drains or begins to queue. */
+  /** Records that output has drained or has begun to queue. */
   sent(): void {
     this.#sentAt = performance.now();
   }
 
-  /** Multiplies the original times by this factor. */
+  /** Multiplies the original probe interval and timeout by this factor. */
   slow(factor: number): void {
     if (factor === this.#factor) return;
     this.#factor = factor;
@@ -85,8 +88,8 @@ export class KeepAlive {
   }
 
   /**
-   * Whether a frame arrives below the minimum byte rate. This is sampled, so a frame that starts and ends between two
-   * checks passes.
+   * Reports whether a frame arrives below the minimum byte rate. This is sampled, so a frame that starts and ends
+   * between two checks passes.
    */
   #isTooSlow(nowMs: number): boolean {
     const { frame, bytes } = this.#owner.unfinished();
@@ -99,8 +102,8 @@ export class KeepAlive {
   }
 
   /**
-   * A silent peer gets a probe and one more interval, so that a process that was suspended can first read its pending
-   * input.
+   * Probes an idle peer, or closes the connection to a stuck one. An idle peer gets a probe and one more interval, so
+   * that a process that was suspended can first read its pending input.
    */
   #check(): void {
     const now = performance.now();

@@ -1,17 +1,21 @@
-// Fast CBOR for the short messages that peers exchange by the thousand: lists of unsigned numbers, booleans and lists of those. It
-// writes the same bytes as codec/wire/cbor.ts at a tenth of the cost. Everything else is left to codec/wire/cbor.ts, which also words the error.
+// Fast CBOR for the short messages that peers exchange by the thousand: lists of unsigned numbers, booleans and lists
+// of those. It writes the same bytes as codec/wire/cbor.ts at a tenth of the cost. All other input is left to
+// codec/wire/cbor.ts, which also produces the error messages.
 
 /** The deepest of these messages is a list of lists of numbers. */
 const DEPTH_MAX = 3;
 
 export type Plain = number | boolean | readonly Plain[];
 
-/** Bytes that `encodePlainInto` writes at most. */
+/** Returns an upper bound on the bytes that `encodePlainInto` writes. */
 export function plainSizeMax(value: Plain): number {
   return typeof value === 'object' ? value.reduce<number>((sum, item) => sum + plainSizeMax(item), 5) : 5;
 }
 
-/** Writes the value at `at`, each number (an integer from 0 to 2³² − 1) as short as it can be; returns where it ends. */
+/**
+ * Writes the value at `at`, and returns the end offset. Each number (an integer from 0 to 2³² − 1) gets its shortest
+ * encoding.
+ */
 export function encodePlainInto(into: Uint8Array, at: number, value: Plain): number {
   if (typeof value === 'number') return writeHead(into, at, 0x00, value);
   if (typeof value === 'boolean') {

@@ -2,7 +2,10 @@
 import type { Duplex } from 'node:stream';
 import { MtError } from '../errors.ts';
 
-/** @throws MtError CLOSED if the stream ends first. */
+/**
+ * Reads exactly `size` bytes.
+ * @throws MtError CLOSED if the stream ends first.
+ */
 export function readExactly(stream: Duplex, size: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const tryRead = () => {

@@ -26,7 +26,7 @@ export interface IncomingOptions {
   readonly version: () => number;
   /** The largest reply or event in bytes. */
   readonly valueMax: number;
-  /** Returns false under backpressure. */
+  /** Sends a frame. Returns false under backpressure. */
   readonly send: (type: 'reply' | 'error' | 'event', payload: Uint8Array) => boolean;
   /** Runs work that handles the peer's input. An error in it closes the connection. */
   readonly guarded: (work: () => void) => void;
@@ -49,9 +49,9 @@ export class IncomingCalls {
   readonly #options: IncomingOptions;
   readonly #serving = new Map<number, AbortController>();
   readonly #lane: Lane | null;
-  /** Cancelled while they waited for their turn. */
+  /** The ids of calls that were cancelled while queued. */
   readonly #cancelled = new Set<number>();
-  /** Calls of event-streaming methods: they may last for hours, so they have a limit of their own. */
+  /** The number of running event streams. They may last for hours, so they have their own limit. */
   #streams = 0;
   #isOver = false;
 
@@ -74,7 +74,8 @@ export class IncomingCalls {
   }
 
   /**
-   * Under fair scheduling the call is queued. An error in it still ends the connection when its turn comes.
+   * Handles a `call` frame. Under fair scheduling the call is queued, and a malformed frame closes the connection when
+   * it is dequeued.
    * @throws MtError for a malformed frame.
    */
   onCall(payload: Buffer): void {
@@ -93,7 +94,10 @@ export class IncomingCalls {
     if (lane.waiting > 0) copy = Buffer.from(payload);
   }
 
-  /** @throws MtError for a malformed frame. */
+  /**
+   * Handles a `cancel` frame.
+   * @throws MtError for a malformed frame.
+   */
   onCancel(payload: Buffer): void {
     const [id] = decodeCbor(payload, idSchema, 'cancel');
     const serving = this.#serving.get(id);
@@ -101,7 +105,7 @@ export class IncomingCalls {
     else if (this.#lane && this.#lane.waiting > 0) this.#cancelled.add(id);
   }
 
-  /** Called when the connection has closed. Aborts all handlers, and starts and answers nothing more. */
+  /** Aborts all handlers when the connection has closed. No call is started and no result is sent afterwards. */
   abortAll(error: MtError): void {
     this.#isOver = true;
     for (const controller of this.#serving.values()) controller.abort(error);
@@ -118,7 +122,10 @@ export class IncomingCalls {
     }
   }
 
-  /** @returns whether a handler was started. */
+  /**
+   * Decodes a call, and starts its handler or refuses the call.
+   * @returns whether a handler was started.
+   */
   #tryBegin(payload: Buffer, done: () => void): boolean {
     if (this.#isOver) return false;
     const [id, name, params, timeoutMs] = decodeCbor(payload, callSchema, 'call');
@@ -170,7 +177,10 @@ export class IncomingCalls {
     }
   }
 
-  /** @throws MtError TOO_LARGE, since sending it would end the whole connection. */
+  /**
+   * Sends a reply or an event.
+   * @throws MtError TOO_LARGE for an oversized value, since sending it would close the whole connection.
+   */
   #answer(type: 'event' | 'reply', id: number, name: string, value: unknown): boolean {
     const known = this.#options.version() === 1 ? forVersion1(name, value) : value;
     const payload = encodeCbor([id, known]);

@@ -1,4 +1,4 @@
-// The client half of an RPC connection: ids, deadlines, cancellation, events and answers of pending calls. It sends
+// The client half of an RPC connection: ids, deadlines, cancellation, events and responses of pending calls. It sends
 // through one function and never touches the socket. The connection's owner reports when it has closed.
 
 import { MtError, toMtError } from '../errors.ts';
@@ -32,7 +32,10 @@ export class OutgoingCalls {
     return this.#pending.size;
   }
 
-  /** @throws MtError as the other side answered; TIMEOUT, CANCELLED or CLOSED when its answer is not known. */
+  /**
+   * Sends a call, and resolves with its result.
+   * @throws MtError the remote error; TIMEOUT, CANCELLED or CLOSED if the outcome is unknown.
+   */
   call(name: string, method: Method, params: unknown, options: CallOptions<never>): Promise<unknown> {
     const { graceMs = 0, signal, onEvent } = options;
     const timeoutMs = Math.min(Math.ceil(options.timeoutMs ?? 0), TIMER_MS_MAX);
@@ -75,12 +78,13 @@ export class OutgoingCalls {
   }
 
   /**
-   * @throws MtError for a malformed frame, which ends the connection. A result of the wrong shape fails only its call.
+   * Handles a `reply` frame. A result of the wrong shape fails only its call.
+   * @throws MtError for a malformed frame, which closes the connection.
    */
   onReply(payload: Buffer): void {
     const [id, value] = decodeCbor(payload, idAndValueSchema, 'reply', this.#itemsMax);
     const call = this.#pending.get(id);
-    if (!call) return; // answered after the caller gave up
+    if (!call) return; // the reply arrived after the caller gave up
     try {
       call.settle(null, checkSchema(value, call.result, `${call.name} reply`));
     } catch (error) {
@@ -88,13 +92,19 @@ export class OutgoingCalls {
     }
   }
 
-  /** @throws MtError for a malformed frame. */
+  /**
+   * Handles an `error` frame.
+   * @throws MtError for a malformed frame.
+   */
   onError(payload: Buffer): void {
     const [id, wire] = decodeCbor(payload, errorSchema, 'error');
     this.#pending.get(id)?.settle(MtError.fromWire(wire));
   }
 
-  /** @throws MtError for a malformed frame. An item of the wrong shape ends only its call. */
+  /**
+   * Handles an `event` frame. An item of the wrong shape fails only its call.
+   * @throws MtError for a malformed frame.
+   */
   onEvent(payload: Buffer): void {
     const [id, value] = decodeCbor(payload, idAndValueSchema, 'event', this.#itemsMax);
     const call = this.#pending.get(id);
@@ -109,7 +119,7 @@ export class OutgoingCalls {
     call.onEvent?.(item as never);
   }
 
-  /** Called when the connection has closed. */
+  /** Fails all pending calls when the connection has closed. */
   failAll(error: MtError): void {
     for (const call of [...this.#pending.values()]) call.settle(error);
   }

@@ -1,10 +1,10 @@
-// Describes a conversation over codec/wire/rpc.ts: its methods with their schemas, their handlers, and the way to call them.
+// The types of an RPC API over codec/wire/rpc.ts: methods with their schemas, handlers, and call options.
 import type * as v from 'valibot';
 import type { FairCalls } from './fair-calls.ts';
 import type { KeepAliveTimes } from './keep-alive.ts';
 
 export type Schema = v.GenericSchema;
-/** One method of a conversation. `event` is the schema of what it streams before its result. */
+/** One RPC method. `event` is the schema of the items that it streams before its result. */
 export interface Method {
   readonly params: Schema;
   readonly result: Schema;
@@ -20,7 +20,7 @@ export type EventOf<A extends Api, M extends keyof A> = A[M] extends { event: in
 export interface CallContext<Event = never> {
   /** Aborted when the caller cancels, its deadline passes, or the connection ends. */
   readonly signal: AbortSignal;
-  /** Time the caller still waits, in ms; 0 = no deadline. */
+  /** The caller's remaining timeout in ms; 0 for no deadline. */
   readonly timeoutMs: number;
   /** Streams one item to the caller. Returns false while the connection's unsent bytes are over their limit. */
   emit(item: Event): boolean;
@@ -35,13 +35,15 @@ export type Handlers<A extends Api> = {
 export interface CallOptions<Event> {
   /** 0 = no deadline. */
   timeoutMs?: number;
-  /** Waits this much longer than the other side is told, so that its own answer to a passed deadline can arrive. */
+  /**
+   * Extra waiting time beyond the timeout that is sent to the other side, so that its own timeout response can arrive.
+   */
   graceMs?: number;
   signal?: AbortSignal;
   onEvent?: (item: Event) => void;
 }
 
-/** Frames beside the RPC ones that a conversation carries, such as Raft messages between trackers. */
+/** Non-RPC frames on the same connection, such as Raft messages between trackers. */
 export interface ExtraFrames {
   readonly payloadMax: (type: string) => number | undefined;
   readonly onFrame: (type: string, payload: Buffer) => void;
@@ -62,8 +64,8 @@ export interface RpcOptions<Calls extends Api, Serves extends Api, Hello extends
   /** Fair scheduling across a server's connections. Without it, calls are served in order of arrival. */
   fairCalls?: FairCalls;
   /**
-   * Off for the control socket, where the kernel reports a dead peer at once. Default: KEEP_ALIVE_MS,
-   * KEEP_ALIVE_LOST_MS.
+   * The keepalive settings. Off for the control socket, where the kernel reports a dead peer at once. Default:
+   * KEEP_ALIVE_MS, KEEP_ALIVE_LOST_MS.
    */
   keepAlive?: boolean | KeepAliveTimes;
 }

@@ -9,7 +9,7 @@ import { RPC_PAYLOAD_BYTES_MAX } from '../limits.ts';
 import { encodeCbor } from './cbor.ts';
 import { versionRangeSchema } from './hello.ts';
 
-/** setTimeout() fires at once beyond this. */
+/** The longest timer delay. Beyond it, setTimeout() fires at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 const HELLO_BYTES_MAX = 4096;
@@ -17,7 +17,7 @@ const METHOD_NAME_MAX = 64;
 const ERROR_BYTES_MAX = 16_384;
 /** The limit on each text of an outgoing error. Two of them fit an error frame even at 3 bytes per character. */
 const ERROR_TEXT_MAX = 2_000;
-/** Just an id, or a ping's number. */
+/** The limit on a payload that has only an id or a ping's number. */
 const SMALL_BYTES_MAX = 16;
 
 /**
@@ -35,7 +35,10 @@ export const callSchema = v.tuple([
 ]);
 export const errorSchema = v.tuple([countSchema, errorWireSchema]);
 
-/** The largest payload of an RPC frame, `valueMax` for replies and events; undefined if the type is unexpected. */
+/**
+ * Returns the payload limit of an RPC frame type, `valueMax` for replies and events; undefined if the type is
+ * unexpected.
+ */
 export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean, valueMax: number): number | undefined {
   if (!helloSeen) return type === 'hello' ? HELLO_BYTES_MAX : undefined;
   switch (type) {
@@ -55,7 +58,7 @@ export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean,
   }
 }
 
-/** The payload of an `error` frame, as a reader of that protocol version accepts it. */
+/** Encodes the payload of an `error` frame for a reader of this protocol version. */
 export function encodeRpcError(id: number, error: MtError, version: number): Uint8Array {
   const { code, message, suggestion, command, cause, args } = error.toWire(version);
   const texts = {

@@ -1,6 +1,6 @@
-// Request and response over any Duplex: the connection itself, with hello, keep-alive, backpressure and its end.
-// Symmetric: each side may serve an API (rpc-incoming.ts) and call the other's (rpc-outgoing.ts). Knows nothing of sockets,
-// TLS or what the methods mean. rpc-wire.ts has the frame format.
+// An RPC connection over any Duplex: handshake, keepalives, backpressure and closing. It is symmetric: each side may
+// serve an API (rpc-incoming.ts) and call the other's (rpc-outgoing.ts). It is independent of sockets, TLS and the
+// meaning of the methods. rpc-wire.ts has the frame format.
 import type { Duplex } from 'node:stream';
 import type * as v from 'valibot';
 import { MtError, toMtError } from '../errors.ts';
@@ -42,7 +42,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   readonly duplex: Duplex;
   /** Resolves with the other side's hello once both agree on a version; rejects when the connection fails first. */
   readonly ready: Promise<v.InferOutput<Hello>>;
-  /** Resolves (never rejects) when the connection is over, with the reason. */
+  /** Resolves with the reason when the connection has closed. Never rejects. */
   readonly closed: Promise<MtError>;
   readonly #options: RpcOptions<Calls, Serves, Hello>;
   readonly #extra: ExtraFrames;
@@ -103,7 +103,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     return this.#over === null;
   }
 
-  /** The protocol version that both sides speak; the oldest until `ready`. */
+  /** The negotiated protocol version; the oldest supported version until `ready` resolves. */
   get version(): number {
     return this.#version;
   }
@@ -114,7 +114,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
 
   /**
    * Calls a method of the other side.
-   * @throws MtError as the other side answered; TIMEOUT, CANCELLED or CLOSED when its answer is not known.
+   * @throws MtError the remote error; TIMEOUT, CANCELLED or CLOSED if the outcome is unknown.
    */
   call<M extends keyof Calls & string>(
     method: M,
@@ -158,7 +158,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     return this.duplex.writableLength < RPC_UNSENT_BYTES_MAX;
   }
 
-  /** Ends the connection; all calls under way fail with `error`. Safe to call again. */
+  /** Closes the connection, and fails all pending calls with `error`. Idempotent. */
   close(error: MtError = new MtError('CLOSED', 'The connection was closed')): void {
     if (this.#over) return;
     this.#over = error;
@@ -168,17 +168,17 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#incoming.abortAll(error);
     this.#ready.reject(error);
     this.duplex.end();
-    // Lets a queued answer, such as a refusal, drain. A peer that never reads cannot keep the socket open.
+    // Lets a queued response, such as a refusal, drain. A peer that never reads cannot keep the socket open.
     setTimeout(() => this.duplex.destroy(), 500).unref();
     this.#closed.resolve(error);
   }
 
-  /** Sends a keepalive probe. `heardAtMs` shows whether it was answered. */
+  /** Sends a keepalive probe. `receivedAtMs` advances if the peer responds. */
   ping(): void {
     this.send('ping', encodeCbor([0]));
   }
 
-  /** Multiplies the keepalive's original times by this factor. */
+  /** Multiplies the keepalive's original probe interval and timeout by this factor. */
   slowKeepAlive(factor: number): void {
     if (!this.#over) this.#keepAlive?.slow(factor);
   }
@@ -259,7 +259,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#ready.resolve(checked);
   }
 
-  /** Whether too much work or output is pending for the peer. Reading pauses until it drains. */
+  /** Reports whether too much work or output is pending for the peer. Reading pauses until it drains. */
   #isFull(): boolean {
     return this.#incoming.isFull || this.duplex.writableLength > RPC_UNSENT_BYTES_MAX;
   }
