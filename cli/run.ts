@@ -1,5 +1,5 @@
-// Runs one line of words (`list_files lab --json`), prints its errors and returns its exit number. The shell uses it as `main` does. It
-// never ends the process, and never throws for a mistake of a user or the daemon.
+// Runs one command line (`list_files lab --json`), prints its errors and returns its exit code. Both the shell and
+// `main` use it. It never exits the process, and never throws for an error of the user or the daemon.
 
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
@@ -17,7 +17,7 @@ import { print } from './render/screen.ts';
 
 const HELP_FLAGS = ['--help', '-h'];
 
-/** @returns the exit number, after everything was printed. */
+/** Runs a command line. @returns the exit code, after everything was printed. */
 export async function runWords(words: readonly string[], signal: AbortSignal): Promise<number> {
   try {
     return await dispatch(words, signal);
@@ -86,7 +86,7 @@ function reportError(thrown: unknown, { json }: { json: boolean }): number {
   return error.exit;
 }
 
-/** Message and suggestion, escaped line by line, since they may contain names that peers chose. */
+/** Formats an error's message and suggestion. Each line is escaped, because it may contain names that peers chose. */
 function sentence(error: MtError): string {
   return [asSentence(error.message), ...(error.suggestion ? [error.suggestion] : [])]
     .map((line) => escapeForTerminal(withSlashes(line)))

@@ -55,7 +55,7 @@ const OPTIONS: BuildOptions = {
   sourcemap: 'external',
   lineLimit: 120,
   logLevel: 'warning',
-  // Without its native addon, which makes no difference for small messages.
+  // cbor-x is bundled without its native addon, which makes no difference for small messages.
   alias: { 'better-sqlite3': 'better-sqlite3/linux-x64', 'cbor-x': join(ROOT, 'node_modules/cbor-x/index.js') },
   define: {
     'import.meta.url': '"file:///"',
@@ -67,7 +67,7 @@ const OPTIONS: BuildOptions = {
 };
 
 interface Bundles {
-  /** The platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
+  /** Builds the platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
   readonly programs: Map<string, Buffer>;
   /** The maps of those and of dist/, by the path at which trace.ts looks for them. */
   readonly sourceMaps: Map<string, Buffer>;

@@ -84,7 +84,7 @@ async function packMac({ processor, addon }: Target, node: string): Promise<void
   save(PACKAGE_NAMES[`macos-${processor}`](version), await tarGz(macFiles(readFileSync(node), addon, licences)));
 }
 
-/** @param more the assets of this platform alone. */
+/** Builds a target's blob. @param more the assets of this platform alone. */
 function blobFor(target: Target, more: ReadonlyMap<string, Buffer>, folder: string): Buffer {
   const assets = new Map([...programs, ...more]);
   assets.set('sqlite.node', readFileSync(join(ROOT, 'node_modules/better-sqlite3/prebuilds', target.addon)));
@@ -93,7 +93,7 @@ function blobFor(target: Target, more: ReadonlyMap<string, Buffer>, folder: stri
   return makeBlob(assets, folder);
 }
 
-/** @returns its path. */
+/** Writes a target's executable, and returns its path. */
 function saveExecutable({ name, system }: Target, executable: Buffer): string {
   const path = join(OUTPUT, name, system === 'windows' ? 'mt.exe' : 'mt');
   mkdirSync(join(OUTPUT, name), { recursive: true });
@@ -116,7 +116,7 @@ function save(name: string, content: Buffer): void {
   console.log(`${(content.length / 1e6).toFixed(1).padStart(5)} MB  ${join('dist/packages', name)}`);
 }
 
-/** Also lists what earlier runs have built for other systems. */
+/** Writes SHA256SUMS and the index, including what earlier runs have built for other systems. */
 function writeIndex(): void {
   const built = readdirSync(OUTPUT, { withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== 'SHA256SUMS' && entry.name !== PACKAGE_INDEX_NAME)

@@ -7,11 +7,14 @@ import type { Pipe } from '../../codec/system/network/pipes.ts';
 import { readFrameHeader } from '../../codec/wire/frames.ts';
 import { connectOwn } from '../client/own-socket.ts';
 
-/** About what a Unix socket holds. */
+/** The read buffer's size: about what a Unix socket holds. */
 const BUFFER_SIZE = 256 * 1024;
 const NOTHING = Buffer.alloc(0);
 
-/** As `connectOwn`. A sink that fails ends the connection with its error. */
+/**
+ * Connects like `connectOwn`, and routes file content to `sink`. If the sink fails, the connection is destroyed with
+ * its error.
+ */
 export function connectForBytes(path: string, sink: ByteSink): { socket: Duplex; pipe: Pipe | null } {
   const buffer = Buffer.allocUnsafeSlow(BUFFER_SIZE);
   const splitter = new FrameSplitter(sink, (bytes) => control.push(bytes));
@@ -38,7 +41,7 @@ export function connectForBytes(path: string, sink: ByteSink): { socket: Duplex;
 class FrameSplitter {
   readonly #sink: ByteSink;
   readonly #onControl: (bytes: Buffer) => void;
-  /** The start of a header, while no payload is due. */
+  /** The bytes received so far of the next frame's header. */
   #header = NOTHING;
   #payloadLeft = 0;
   #isContent = false;

@@ -1,5 +1,6 @@
-// The listener of `mt mount`: WebDAV on loopback, for this user only. Every local user can reach the port, so a request needs a secret as the
-// first name of its path, and its connection must be this user's wherever the system can tell.
+// The listener of `mt mount`: WebDAV on loopback, for this user only. Every local user can reach the port, so a request
+// needs a secret as the first segment of its path. Where the system identifies a connection's owner, that must be this
+// user.
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -11,12 +12,14 @@ import { answerOptions, serveWebDav } from '../../codec/http/webdav.ts';
 import { isOwnConnection } from '../../codec/system/network/connections.ts';
 
 const HOST = '127.0.0.1';
-/** Longer than rclone keeps an idle connection, so that it never sends a request into one that is closing. */
+/**
+ * The idle timeout. It is longer than rclone's, so that rclone never sends a request on a connection that is closing.
+ */
 const KEEP_ALIVE_MS = 120_000;
 
 export class LoopbackServer {
   readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (...call) => void this.#answer(...call));
-  /** By the hash of their secret, so that the time of a lookup tells nothing about it. */
+  /** The served trees, by the hash of their secret, so that a lookup's timing reveals nothing about the secret. */
   readonly #trees = new Map<string, FileTree>();
   readonly #isOwn = new WeakMap<Socket, Promise<boolean>>();
   readonly #onError: (error: MtError) => void;
@@ -31,7 +34,7 @@ export class LoopbackServer {
     return server;
   }
 
-  /** @param label the readable start of the secret. @returns the tree's URL. */
+  /** Serves a tree under a new secret. @param label the secret's readable prefix. @returns the tree's URL. */
   add(tree: FileTree, label: string): string {
     const secret = `${label}-${randomBytes(16).toString('hex')}`;
     this.#trees.set(hash('sha256', secret), tree);
@@ -47,7 +50,7 @@ export class LoopbackServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [base = '', secret = ''] = /^\/([^/?]*)/.exec(request.url ?? '') ?? [];
     const tree = this.#trees.get(hash('sha256', secret));
-    // Windows asks the server's root what it supports.
+    // Windows queries the server's root for its capabilities.
     if (!tree && request.method === 'OPTIONS') return answerOptions(response);
     if (!tree || !(await this.#isFromOwnUser(request.socket))) {
       return sendText(response, 403, 'Only the user who runs mt mount can read here, at the address that it printed.');

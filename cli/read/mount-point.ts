@@ -1,4 +1,4 @@
-// Checks and prepares the place where a group is mounted.
+// Checks and prepares the mount point of a group.
 import { mkdirSync, readdirSync, readlinkSync, realpathSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
@@ -11,17 +11,20 @@ import { foldersAround } from '../input/group-paths.ts';
 const SYMLINKS_MAX = 40;
 
 export interface MountPoint {
-  /** Absolute and without symlinks, or a drive letter. */
+  /** An absolute path without symlinks, or a drive letter. */
   readonly path: string;
   /** Removes the directory if it was made for this mount. */
   release(): void;
 }
 
-/** The system's table of mounts shows this name, by which a later `mt mount` knows the mount and its process. */
+/**
+ * This mount's source name in the system's mount table, by which a later `mt mount` recognises the mount and its
+ * process.
+ */
 export const OWN_SOURCE = `mini-torrent-${process.pid}`;
 
 /**
- * Clears what a killed `mt mount` has left there, and makes the directory if it is missing.
+ * Removes a stale mount that a killed `mt mount` has left, and creates the directory if it is missing.
  * @throws MtError INVALID_ARGUMENT, DESTINATION_EXISTS, PATH_NOT_FOUND, PERMISSION
  */
 export async function prepareMountPoint(
@@ -52,7 +55,7 @@ async function clearStale(path: string, client: WebDavClient): Promise<void> {
   await client.unmount(path);
 }
 
-/** @returns whether it had to be made. */
+/** Checks that the directory is empty, or creates it. @returns whether it was created. */
 function requireEmptyDirectory(path: string): boolean {
   try {
     if (readdirSync(path).length === 0) return false;
@@ -81,7 +84,7 @@ function unusable(path: string, cause: unknown): MtError {
   return new MtError('PERMISSION', `${path} cannot be a mount point (${code})`, advice, { cause });
 }
 
-/** Unlike `realpath`, it works for a path that is missing or is a dead mount. */
+/** Resolves the symlinks in a path. Unlike `realpath`, it works for a path that is missing or is a dead mount. */
 function withoutSymlinks(path: string, symlinksLeft: number): string {
   let place = path;
   try {

@@ -1,5 +1,6 @@
-// The tree as rclone must see it. rclone reads an open file with many requests, each by its path and with no validator, and takes its size from
-// an earlier listing. So a path here means the version that was last listed, and a listing keeps that version while a program has it open.
+// Wraps a tree so that rclone never mixes two versions of a file. rclone reads an open file with many requests, each by
+// its path and with no validator, and takes its size from an earlier listing. So a path here means the version that was
+// last listed, and a listing keeps that version while a program has it open.
 import type {
   ByteRange,
   ByteSink,
@@ -13,15 +14,15 @@ import { pagesIn, versionTagOf } from '../../codec/content/file-tree.ts';
 import { parentOf } from '../../codec/group-path.ts';
 
 /**
- * rclone counts a listing's age from its request. One that takes longer than rclone caches it would be requested again for every file, so a
- * listing is reused for this many times its own duration.
+ * A listing is reused for this multiple of the time that it took. rclone counts a listing's age from its request, so a
+ * listing that takes longer than rclone caches it would otherwise be requested again for every file.
  */
 const REUSE_FACTOR = 4;
 
 interface Listing {
-  /** By path. */
+  /** The directory's entries, by path. */
   readonly nodes: ReadonlyMap<string, TreeNode>;
-  /** By performance.now(). */
+  /** When the listing expires, on the `performance.now()` clock. */
   readonly reuseUntilMs: number;
 }
 
@@ -41,7 +42,7 @@ export class PinnedTree implements FileTree {
     return this.#listings.get(parentOf(path))?.nodes.get(path) ?? (await this.#tree.find(path, signal));
   }
 
-  /** The whole directory, as one page. */
+  /** Lists the whole directory as one page. */
   async list(path: string, _cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
     const last = this.#listings.get(path);
     const listing = last && performance.now() < last.reuseUntilMs ? last : await this.#listAgain(path, signal);

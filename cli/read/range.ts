@@ -1,16 +1,16 @@
-// The `--range` of `mt cat`: inclusive, as in HTTP.
+// Parses the `--range` of `mt cat`, which is inclusive, as in HTTP.
 
 import type { ByteRange, FileNode } from '../../codec/content/file-tree.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 
-/** Without `first`, `last` is the number of bytes at the end. */
+/** A range as the user typed it. Without `first`, `last` is the number of bytes at the end. */
 export interface TypedRange {
   readonly first: number | null;
   readonly last: number | null;
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Parses `FIRST-LAST`, `FIRST-` or `-N`. @throws MtError INVALID_ARGUMENT */
 export function parseRange(typed: string): TypedRange {
   const [, from, to] = /^(?:bytes=)?(\d{0,15}) ?[-–] ?(\d{0,15})$/.exec(typed.trim()) ?? [];
   const first = from ? Number(from) : null;
@@ -30,7 +30,7 @@ export function parseRange(typed: string): TypedRange {
   return { first, last };
 }
 
-/** A range may end beyond the file, but must begin in it. @throws MtError INVALID_ARGUMENT */
+/** Clamps a range to the file. It may end beyond the file, but must begin in it. @throws MtError INVALID_ARGUMENT */
 export function rangeIn({ path, size }: FileNode, { first, last }: TypedRange): ByteRange {
   if (first === null) return { first: Math.max(0, size - last!), length: Math.min(size, last!) };
   if (first > 0 && first >= size) {

@@ -30,7 +30,10 @@ export class RemoteTree implements FileTree {
     return this.#daemon.ask('list_path', { ...this.#at, path, cursor }, { signal, unbounded: true });
   }
 
-  /** A sink that does not return holds back the daemon's error too, behind the bytes that are on their way. */
+  /**
+   * Streams a range of a file to `sink`. A blocked sink also delays the daemon's error, which is queued behind the
+   * bytes in transit.
+   */
   async read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
     const { socketPath, timeoutMs } = this.#daemon;
     const failed = new AbortController();

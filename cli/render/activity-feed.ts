@@ -1,17 +1,17 @@
-// The part of a group's history that a page shows. It reads backwards only as far as it is asked to, and then polls for newer
-// events. It has no browser in it, so that tests can count its calls.
+// Loads the part of a group's history that a page shows. It reads backwards only on demand, and then polls for newer
+// events. It uses no browser API, so that tests can count its calls.
 import type { Activity, ActivityPage, ActivityQuery } from '../../codec/tracker/activity-rpc.ts';
 import { type Burst, burstsOf, type HistoryRow, PAUSE_MS_MAX } from './bursts.ts';
 
-/** What one step adds, unless its calls run out first. */
+/** The lines that one step adds, unless it reaches its limit of calls first. */
 const LINES_PER_STEP = 40;
 const FIRST_CALLS_MAX = 8;
 const FURTHER_CALLS_MAX = 40;
-/** After this many polled rows it begins anew, so that an open page does not grow. */
+/** The feed reloads after this many polled rows, so that an open page does not grow. */
 const POLLED_ROWS_MAX = 2_000;
 
 export interface Line extends Burst<Activity> {
-  /** It may begin in the part that was not read. */
+  /** Whether the burst may begin in the history that was not read. */
   readonly isCut: boolean;
 }
 
@@ -36,7 +36,7 @@ export class ActivityFeed {
     this.#read = read;
   }
 
-  /** @returns the same object as before if nothing has changed. */
+  /** Polls for new events. @returns the same object as before if nothing has changed. */
   refresh(): Promise<Shown> {
     return this.#serialized(async () => {
       const loaded = this.#loaded;
@@ -62,7 +62,10 @@ export class ActivityFeed {
     return done.then(() => this.#shown);
   }
 
-  /** @param known null: from the newest event. */
+  /**
+   * Reads older pages until there are enough lines or the limit of calls is reached.
+   * @param known null: start from the newest event.
+   */
   async #load(known: ActivityPage | null): Promise<void> {
     let all = known ?? (await this.#read({ before: null, after: null }));
     let callCount = known ? this.#callCount : 1;
@@ -85,7 +88,7 @@ export class ActivityFeed {
   }
 }
 
-/** Whether a poll has brought every new row, and leaves the earlier rows and their `present_path` true. */
+/** Reports whether a poll returned every new row, and leaves the earlier rows and their `present_path` valid. */
 function continues(loaded: ActivityPage, { rows, next, purged, newest }: ActivityPage): boolean {
   if (next !== null || purged !== loaded.purged || newest.log_index < loaded.newest.log_index) return false;
   return !rows.some(

@@ -1,15 +1,18 @@
-// What a new limit for a folder's archive will delete, in words, for the question of `mt sync --archive-limit`.
+// Describes what a new limit for a folder's archive will delete, for the prompt of `mt sync --archive-limit`.
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { formatSize, plural } from './numbers.ts';
 
-/** A smaller limit keeps next to nothing. More likely it lacks its unit, or 0 was meant as no limit. */
+/**
+ * A limit below this gets a warning, because it keeps almost nothing. It probably lacks its unit, or 0 was meant as no
+ * limit.
+ */
 const USEFUL_BYTES_MIN = 2 ** 20;
 
 /**
+ * Returns the warnings for a new limit; none if it deletes nothing.
  * @param limit `bytes` null is the default limit.
- * @param archive null if the daemon is too old to tell.
- * @returns no sentence if the limit deletes nothing.
+ * @param archive null if the daemon is too old to report it.
  */
 export function archiveLimitWarnings(
   groupId: string,

@@ -4,7 +4,7 @@ import { formatSize } from './numbers.ts';
 
 const LOOSE_LISTED_MAX = 3;
 
-/** Why a group waits, as a sentence without its full stop. */
+/** Returns why a group is not synced yet, as a sentence without its full stop. */
 export function whyWaiting({ cause, size, added_by, error }: WaitingGroup): string {
   switch (cause) {
     case 'stranger':

@@ -2,9 +2,9 @@
 import type { HistoryType } from '../../codec/tracker/file-reads.ts';
 import { parentOf, pathOf as pathOfFileName } from './paths.ts';
 
-/** A longer pause ends a burst. */
+/** The longest pause between two events of one burst. */
 export const PAUSE_MS_MAX = 60_000;
-/** Fewer files are listed one by one. */
+/** The fewest files in a burst. Fewer are listed one by one. */
 const BURST_FILES_MIN = 4;
 
 export interface HistoryRow {
@@ -13,40 +13,48 @@ export interface HistoryRow {
   readonly user_id: string;
   readonly file_name: string | null;
   readonly version: number | null;
-  /** Of a fetch that names no file. */
+  /** The number of files, for a fetch that names no file. */
   readonly files?: number | undefined;
-  /** Of a change of membership: who made it, and with which right. */
+  /** For a change of membership: who made it, and with which authority. */
   readonly by?: string | undefined;
   readonly authority?: 'operator' | 'cluster_key' | undefined;
-  /** Of the log entry. Daemons of release 0.2.0 do not tell it. */
+  /** The revision of the log entry. Daemons of release 0.2.0 do not report it. */
   readonly revision?: number | undefined;
-  /** Only in the page's rows, where the trackers have joined the two events of a rename. */
+  /**
+   * The previous path. It is set only in the page's rows, where the trackers have joined the two events of a rename.
+   */
   readonly renamed_from?: string | null;
   readonly is_directory?: boolean;
 }
 
 export interface Burst<Row = HistoryRow> {
-  /** One for each change, oldest first. */
+  /** One row for each change, oldest first. */
   readonly rows: readonly Row[];
   /** Unix ms of its first event. */
   readonly at: number;
   readonly type: HistoryType | 'renamed';
   readonly user_id: string;
-  /** Distinct files; 1 for an event about no file. */
+  /** The number of distinct files; 1 for an event about no file. */
   readonly count: number;
-  /** Of one file: its path. Of several: the deepest directory that contains all, '' for the top. null: about no file. */
+  /**
+   * The path of a single file, or the deepest directory that contains several ('' for the root). null: the event
+   * concerns no file.
+   */
   readonly path: string | null;
   /** For `renamed`: as `path`, before the rename. */
   readonly from: string | null;
-  /** Of one file. */
+  /** The version, if the burst concerns one file. */
   readonly version: number | null;
-  /** The revision just before the burst, to rewind to. null if it changed no file, or the daemon does not tell. */
+  /**
+   * The revision just before the burst, to rewind to. null if the burst changed no file, or the daemon does not report
+   * revisions.
+   */
   readonly rewindTo: number | null;
   /** What `user_id` did to a member, or what the cluster key did to `user_id`. */
   readonly act?: string;
 }
 
-/** @param rows oldest first. @returns oldest first, by the start of each burst. */
+/** Groups rows into bursts. @param rows oldest first. @returns oldest first, by the start of each burst. */
 export function burstsOf<Row extends HistoryRow>(rows: readonly Row[]): Burst<Row>[] {
   const singles = singlesOf(rows);
   const runs = runsOf(singles);
@@ -96,8 +104,8 @@ function runsOf<B extends Burst>(singles: readonly B[]): B[][] {
 }
 
 /**
- * `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped.
- * @param isCut it may have more files than were read.
+ * Describes a burst, to follow the user's name: `removed 254 files in Papers/`. Paths are not escaped.
+ * @param isCut the burst may have more files than were read.
  */
 export function describeBurst(burst: Burst, isCut = false): string {
   const { type, count, path, from, act, rows } = burst;
@@ -112,7 +120,7 @@ export function describeBurst(burst: Burst, isCut = false): string {
   return `${type === 'linked' || type === 'unlinked' ? verb.replace('a link', 'links') : verb} ${files}${path === '' ? '' : ` in ${path}/`}`;
 }
 
-/** Of a burst about one file: the words before and after its path. */
+/** Returns the text before and after the path, for a burst about one file. */
 export function wordsAroundPath({ type, from, version }: Burst): [string, string] {
   const verb = VERBS[type] ?? type;
   if (from !== null) return [`${verb} ${from} to `, ''];
@@ -155,7 +163,10 @@ function actOf({ type, user_id, by, authority }: HistoryRow): string {
   return authority === 'operator' ? `${act}, as an operator` : act;
 }
 
-/** The trackers record a move as a removal that the same version under the new name follows, in one log entry. */
+/**
+ * Reports whether two rows are one rename. The trackers record it in one log entry, as a removal followed by the same
+ * version under the new name.
+ */
 function isRename(first: HistoryRow, second: HistoryRow | undefined): boolean {
   if (first.type !== 'removed' || second?.type !== 'published' || first.revision === undefined) return false;
   return first.revision === second.revision && first.version === second.version && first.file_name !== second.file_name;

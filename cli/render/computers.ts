@@ -12,25 +12,28 @@ export function presenceOf({ online, logged_in, app_password }: ComputerRow): st
   return app_password ? 'app password' : online ? 'online' : logged_in ? 'offline' : 'logged out';
 }
 
-/** What it may do: `reads and writes lab/Photos`. '' for a computer. */
+/** Describes an app password's rights: `reads and writes lab/Photos`. @returns '' for a computer. */
 export function describeAppPassword({ app_password }: ComputerRow): string {
   if (!app_password) return '';
   const { write, add, group_id, path } = app_password;
   return `reads ${add ? 'and adds to ' : write ? 'and writes ' : ''}${path === '' ? `all of ${group_id}` : `${group_id}/${path}`}`;
 }
 
-/** Completes `It can … lab/Photos`. */
+/** Returns the verbs that complete `It can … lab/Photos`. */
 export function describeAppRights({ add, write }: { add: boolean; write: boolean }): string {
   return add ? 'read and add to' : write ? 'read and change' : 'read';
 }
 
-/** After a retirement from one group. @param stillIn the user's other groups that the caller manages. */
+/**
+ * Returns the reminder that a computer retired from one group stays in its other groups.
+ * @param stillIn the user's other groups that the caller manages.
+ */
 export function otherGroupsSentence(userId: string, stillIn: readonly string[] = []): string {
   const named = stillIn.length === 0 ? '' : `, such as ${stillIn.join(', ')}`;
   return `It still receives any other groups of ${userId}${named}, and its app passwords for those still work. ${userId} or an operator can retire it from all of them.`;
 }
 
-/** After a retirement. */
+/** Returns the line that counts the app passwords that a retirement revoked, if any. */
 export function endedAppPasswordLines(count = 0): string[] {
   return count === 0 ? [] : [`${plural(count, 'app password')} made on it ${count === 1 ? 'has' : 'have'} ended.`];
 }
@@ -41,17 +44,23 @@ export function describeOnlyCopy({ group_id, path, version }: OnlyCopy): string 
 
 type Retired = Pick<ComputerRow, 'name' | 'user_id'>;
 
-/** What ends a retirement. Nobody can log in on a gateway's spool. */
+/**
+ * Returns the clause for what brings a retired computer back. A gateway's spool has its own, because nobody can log in
+ * on it.
+ */
 export function untilReturn(computer: Retired | undefined, otherwise: string): string {
   return computer?.name === SPOOL_NAME ? `${computer.user_id} uploads any file through the gateway` : otherwise;
 }
 
-/** @param count at least 1. */
+/** Returns the warning about files whose newest version is only on a retired computer. @param count at least 1. */
 export function onlyCopiesSentence(count: number, computer?: Retired): string {
   return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if ${untilReturn(computer, 'somebody logs in on that computer again')}. Until then, an edit or a restore replaces that version.`;
 }
 
-/** @param isMember a member's computers leave the group. Otherwise this computer only ends its folder. */
+/**
+ * Returns the warning about files whose last copy is at risk.
+ * @param isMember a member's computers leave the group. Otherwise this computer only stops syncing its folder.
+ */
 export function lastCopiesSentence(count: number, isMember: boolean): string {
   const outcome = isMember
     ? 'Such a file leaves the group with the member, or goes back to an earlier version that somebody has.'

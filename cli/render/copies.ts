@@ -4,7 +4,7 @@ import { formatSize, plural } from './numbers.ts';
 
 const HOLDERS_LISTED_MAX = 3;
 
-/** Empty if every file has two copies, or the counts are unknown. */
+/** Returns the warnings; none if every file has two copies, or the counts are unknown. */
 export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
   if (!counts) return [];
   const { no_copy, single_copy, single_holders } = counts;

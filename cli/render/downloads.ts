@@ -1,4 +1,5 @@
-// Downloads as lines: `[D] [group] file  42% 18.1 MB/s 4 peers`, the form that scripts rely on, and the reason when one stalls.
+// Formats a download as `[D] [group] file  42% 18.1 MB/s 4 peers`, the form that scripts rely on, followed by the
+// reason if it stalls.
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { escapeForTerminal } from './escape.ts';
 import { pathOf, withSlashes } from './paths.ts';
@@ -11,7 +12,11 @@ const GROUP_COLUMNS_MIN = 12;
 const GAP = '  ';
 const REASON_INDENT = '    ';
 
-/** @param columns of the terminal: a name that is too long is cut, and the reason moves to lines of its own. Absent: one whole line */
+/**
+ * Formats one download.
+ * @param columns the terminal's width: a name that is too long is truncated, and the reason moves to lines of its own.
+ * Absent: one unbroken line.
+ */
 export function downloadLine(row: DownloadRow, columns = Number.POSITIVE_INFINITY): string {
   const letter = `[${LETTER[row.state] ?? '?'}]`;
   const state = stateOf(row);

@@ -2,7 +2,7 @@
 // it does not truncate, which would spoil a path or a message.
 import { maskBidi } from '../../codec/text/bidi.ts';
 
-// C0, DEL, C1.
+// The control characters: C0, DEL and C1.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it replaces
 const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
 
@@ -12,7 +12,7 @@ const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
  */
 const PLAIN = /^[\x20-\x7e\u00c0-\u024f…]*$/;
 
-/** Whether it needs no escaping, and each character takes one column of a terminal. */
+/** Reports whether the text needs no escaping, and each character takes one column of a terminal. */
 export function isPlain(text: string): boolean {
   return PLAIN.test(text);
 }

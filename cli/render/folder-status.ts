@@ -1,4 +1,4 @@
-// A folder's status in words, for `mt sync`, `mt status`, `mt doctor` and the page.
+// Describes a folder's status, for `mt sync`, `mt status`, `mt doctor` and the page.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { plural } from './numbers.ts';
 import { withSlashes } from './paths.ts';
@@ -12,7 +12,7 @@ export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
   attention: 'needs attention',
 };
 
-/** `syncing, 12 pending, 1 conflict copy` */
+/** Returns a summary such as `syncing, 12 pending, 1 conflict copy`. */
 export function statusSummary({ status, pending, conflicts, troubles }: FolderRow): string {
   return [
     STATUS_NAMES[status],
@@ -26,7 +26,7 @@ export function troubleText({ file, message }: FolderRow['troubles'][number]): s
   return file === null ? withSlashes(message) : `${file}: ${withSlashes(message)}`;
 }
 
-/** The command that lists everything about a folder. */
+/** Returns the command that lists everything about a folder. */
 export function detailsCommand({ mode, group_id }: FolderRow): string {
   return mode === 'send' ? 'mt watch' : `mt sync ${group_id}`;
 }

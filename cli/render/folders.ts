@@ -15,7 +15,7 @@ import { formatTime } from './units.ts';
 type FolderDetails = Result<ControlApi, 'show_folder'>;
 type Fact = [name: string, value: string];
 
-/** For each folder in a list of folders. `mt sync <group_id>` shows all. */
+/** The most problems shown for each folder in a list of folders. `mt sync <group_id>` shows all. */
 const TROUBLES_LISTED_MAX = 10;
 const MODE_NAMES: Readonly<Record<FolderRow['mode'], string>> = { 'two-way': 'sync', send: 'watch', receive: 'keep' };
 

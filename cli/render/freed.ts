@@ -1,11 +1,11 @@
-// The answer of `mt free`, and of "Free up space" on the page.
+// The text output of `mt free`, and of "Free up space" on the page.
 import type { Freed } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
-/** For each reason. `--json` names all. */
+/** The most paths listed for each reason. `--json` lists all. */
 const LISTED_MAX = 5;
 
-/** A summary, then each reason with its paths. */
+/** Returns a summary, and then each reason for keeping files, with its paths. */
 export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Freed): string[] {
   const count = kept.length + kept_more;
   const stay = count === 0 ? '' : ` ${plural(count, 'path stays', 'paths stay')} on this computer.`;

@@ -1,18 +1,21 @@
-// Ignore rules as people type them, for `mt ignore` and the page. It is pure.
+// Normalises and explains ignore rules as people type them, for `mt ignore` and the page. It is pure.
 import { plural } from './numbers.ts';
 
-/** A backslash before a letter or digit, or at the end, escapes nothing: it can only be Windows' separator. */
+/**
+ * Converts Windows separators to slashes. A backslash before a letter or digit, or at the end, escapes nothing, so it
+ * can only be a separator.
+ */
 export function withSeparators(pattern: string): string {
   const hasSeparator = [...pattern.matchAll(/\\(.?)/gsu)].some(([, next]) => /^[\p{L}\p{N}_]?$/u.test(next!));
   return hasSeparator ? pattern.replaceAll('\\', '/') : pattern;
 }
 
-/** The rule for exactly this path from the top of the folder. */
+/** Returns the rule that matches exactly this path from the folder's root. */
 export function anchoredRule(path: string): string {
   return `/${path.replaceAll(/[*?[\]\\]| $/g, '\\$&')}`;
 }
 
-/** What an admin is told before rules of the group are removed or negated. */
+/** Returns the warning for an admin who is about to remove or negate rules of the group. */
 export function liftingText(groupId: string, patterns: readonly string[]): string {
   return `Every member's computer will publish to ${groupId} the files that match ${patterns.join(' or ')}, without asking. Files that a member's own rule or a .gitignore has covered stay private.`;
 }
@@ -21,7 +24,7 @@ export function matchesText(count: number | null): string {
   return count ? ` (matches ${plural(count, 'path')})` : '';
 }
 
-/** The warning for a rule that matches no path, with the likely cause. */
+/** Returns the warning for a rule that matches no path, with the likely cause. */
 export function noMatchText(pattern: string): string {
   const cause = CAUSES.find(([sign]) => sign.test(pattern.replace(/^!/, '')))?.[1];
   const usual = 'A rule is case-sensitive, and one with a slash inside counts from the top of the folder.';

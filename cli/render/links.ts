@@ -1,4 +1,4 @@
-// Words about links, for `mt link` and the page. It is pure.
+// Messages about public links, for `mt link` and the page. It is pure.
 import type { Disclosure, IgnoredUpload, MadeLink } from '../../codec/control/link-control.ts';
 import type { LinkMakers, LinkRow, Suspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
@@ -15,10 +15,10 @@ const SUSPENSIONS: Readonly<Record<Suspension, string>> = {
   retired: 'a computer was retired, or an account was reset, suspended or removed',
   recovered: 'the trackers were restored',
 };
-/** More paths are only counted. */
+/** The most paths that are listed. The rest are only counted. */
 const LISTED_MAX = 10;
 
-/** A daemon or trackers of 0.4.0 tell neither. */
+/** Fills in `kind` and `state`, which a daemon or trackers of 0.4.0 do not report. */
 export function withKindAndState(row: LinkRow): LinkRow {
   return { ...row, kind: row.kind ?? (row.newest || row.upload ? 'newest' : 'fixed'), state: row.state ?? 'active' };
 }
@@ -29,13 +29,13 @@ export function describeLink({ upload, newest, has_password, kind }: LinkRow): s
   return has_password ? `${shown}, password` : shown;
 }
 
-/** @returns '' unless the link takes uploads. */
+/** Describes how much of its quota an upload link has used. @returns '' for other links. */
 export function describeReceived({ received }: LinkRow): string {
   if (!received) return '';
   return `${received.files} of ${received.files_max} files, ${formatSize(received.bytes)} of ${formatSize(received.bytes_max)}`;
 }
 
-/** @returns null for a link that works. */
+/** Describes why a link does not fully work. @returns null if it does. */
 export function describeLinkProblem({
   state,
   suspension,
@@ -49,7 +49,7 @@ export function describeLinkProblem({
   return `${partly_checked || incomplete ? 'at least ' : ''}${filesText(gone_files)} gone`;
 }
 
-/** The paths and rules are members' text. */
+/** Describes the uploads that an ignore rule keeps out of the folder. The result contains untrusted paths and rules. */
 export function describeIgnoredUploads(groupId: string, uploads: readonly IgnoredUpload[]): string {
   const names = uploads.slice(0, LISTED_MAX).map(({ path, rule }) => `${path} (rule ${rule})`);
   const list = names.join(', ') + (uploads.length > LISTED_MAX ? ' and more' : '');
@@ -60,7 +60,7 @@ export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>
   return `${filesText(files)} (${formatSize(size)})`;
 }
 
-/** What the maker of a link should know about its files. The paths are members' text. */
+/** Returns what a link's creator should know about its files. The result contains untrusted paths. */
 export function disclosureWarnings(shown: Pick<MadeLink, keyof Disclosure | 'unpublished'>): string[] {
   const {
     hidden = [],
@@ -89,13 +89,16 @@ export function disclosureWarnings(shown: Pick<MadeLink, keyof Disclosure | 'unp
   ];
 }
 
-/** Who can open the link, as the subject of a sentence. */
+/** Describes who can open the link, as the subject of a sentence. */
 export function audienceOf({ url, reach }: Pick<MadeLink, 'url' | 'reach'>, hasPassword: boolean): string {
   const where = reach === 'private' ? ` on the gateway's own ${isLoopback(url) ? 'computer' : 'network'}` : '';
   return `Anybody${where} with this address${hasPassword ? ' and the password' : ''}`;
 }
 
-/** The trackers do not know the gateway's certificate, but authorities rarely sign one for such a host. */
+/**
+ * Returns warnings about a private address and a probably self-signed certificate. The trackers do not know the
+ * gateway's certificate, but authorities rarely sign one for a host without a public name.
+ */
 export function reachNotes({ url, reach }: Pick<MadeLink, 'url' | 'reach'>): string[] {
   const { protocol, hostname } = new URL(url);
   const isNamed = reach !== 'private' && !/^[\d.]+$|^\[/.test(hostname);

@@ -2,7 +2,7 @@
 import { rowLength } from './screen.ts';
 import { cut, widthOf } from './text.ts';
 
-const ENTER = '\x1b[?25l'; // no cursor
+const ENTER = '\x1b[?25l'; // Hides the cursor.
 const LEAVE = '\x1b[?25h';
 const CLEAR_BELOW = '\x1b[J';
 
@@ -16,7 +16,7 @@ export class LiveLines {
     this.#screen = screen;
   }
 
-  /** Replaces what it drew before. Each line is one row: what is too long for the terminal is cut. */
+  /** Replaces the previous lines. Each line takes one row, and is truncated to the terminal's width. */
   draw(lines: readonly string[]): void {
     const columns = rowLength(this.#screen);
     const height = this.#screen.rows || 24;
@@ -26,7 +26,7 @@ export class LiveLines {
     this.#isOpen = true;
   }
 
-  /** Ends the drawing and gives the cursor back. Safe to call again, or when nothing was drawn. */
+  /** Finishes the output and shows the cursor again. Safe to call twice, or before any output. */
   close(options: { keep: boolean }): void {
     if (!this.#isOpen) return;
     this.#screen.write(`${options.keep ? '' : this.#back()}${LEAVE}`);
@@ -35,8 +35,8 @@ export class LiveLines {
   }
 
   /**
-   * Moves the cursor to the first line and clears all below. If the terminal became narrower, wrapped lines take more
-   * rows.
+   * Returns the escape sequence that moves the cursor to the first line and clears all below. If the terminal became
+   * narrower, wrapped lines take more rows.
    */
   #back(): string {
     const columns = rowLength(this.#screen);

@@ -5,12 +5,15 @@ interface NamedRow {
   readonly display_name?: string | undefined;
 }
 
-/** For --json, where every row has the field. */
+/** Gives every row a `display_name`, null if it has none, for --json. */
 export function withDisplayNames<R extends NamedRow>(rows: readonly R[]) {
   return rows.map((row) => ({ ...row, display_name: row.display_name ?? null }));
 }
 
-/** The names go last, since scripts count columns, and only if there is one. */
+/**
+ * Formats a table with a column of display names, if any row has one. The column goes last, because scripts count
+ * columns.
+ */
 export function namedTable(columns: readonly Column[], cells: readonly string[][], rows: readonly NamedRow[]): string {
   if (rows.every(({ display_name }) => display_name === undefined)) return table(columns, cells);
   return table(

@@ -1,4 +1,5 @@
-// Decides about colour and animation. There are none without a terminal, on a dumb terminal, or with NO_COLOR (https://no-color.org).
+// Decides whether output has colour and animation. Both are off without a terminal, on a dumb terminal, and with
+// NO_COLOR (https://no-color.org).
 import pc from 'picocolors';
 
 type Stream = NodeJS.WriteStream;
@@ -7,7 +8,7 @@ export function isLively(stream: Stream): boolean {
   return Boolean(stream.isTTY) && !process.env.NO_COLOR && process.env.TERM !== 'dumb';
 }
 
-/** Colours for one stream, plain functions where it takes none. */
+/** Returns the colour functions for a stream. They leave text unchanged if colour is off. */
 export function paint(stream: Stream): ReturnType<typeof pc.createColors> {
   return pc.createColors(isLively(stream));
 }

@@ -1,7 +1,7 @@
 // Paths in a group, for display. A flat file name has U+2215 for each slash. The page cannot bundle codec/group-path.ts, which needs Node.
 const DIVISION_SLASH = '\u2215';
 
-/** The last name of a path or of a flat file name. */
+/** Returns the last segment of a path or of a flat file name. */
 export function lastNameOf(name: string): string {
   return name.slice(Math.max(name.lastIndexOf(DIVISION_SLASH), name.lastIndexOf('/')) + 1);
 }
@@ -22,7 +22,10 @@ export function childOf(directory: string, name: string): string {
   return directory === '' ? name : `${directory}/${name}`;
 }
 
-/** Shows the flat file names in a message as paths. A path on disk stays, since a name there may really have U+2215. */
+/**
+ * Converts the flat file names in a message to paths. A path on disk is unchanged, because a name there may really
+ * contain U+2215.
+ */
 export function withSlashes(message: string): string {
   if (!message.includes(DIVISION_SLASH)) return message;
   return message.replaceAll(/"[^"]*"|(?:\/|[A-Z]:\\).*?(?=[,;:.]?$|[,;:.] )|\S+/g, (word) =>

@@ -1,8 +1,12 @@
-// Words about invitations and additions, for the commands, the page and the desktop's notifications. It is pure.
+// Messages about invitations and about being added to a group, for the commands, the page and the desktop's
+// notifications. It is pure.
 import { nameWithId } from '../../codec/text/display-name.ts';
 import type { Addition, OpenedInvitation } from '../../codec/tracker/people-api.ts';
 
-/** Terminals and desktops announce no older addition. The pages show each one until it is dismissed. */
+/**
+ * The greatest age of an addition that terminals and desktops announce. The pages show each addition until it is
+ * dismissed.
+ */
 const RECENT_MS = 30 * 24 * 3_600_000;
 
 interface GroupRow {
@@ -12,15 +16,15 @@ interface GroupRow {
 }
 
 export interface Announcement {
-  /** It differs for a later addition to the same group. */
+  /** Identifies the addition. A later addition to the same group has another key. */
   readonly key: string;
   readonly groupId: string;
-  /** Unix ms. */
+  /** When the user was added, in Unix ms. */
   readonly at: number;
   readonly text: string;
 }
 
-/** One for each group to which somebody has added the user. */
+/** Returns an announcement for each group to which somebody has added the user. */
 export function announcementsOf(groups: readonly GroupRow[]): Announcement[] {
   return groups.flatMap(({ group_id, display_name, added }) => {
     if (!added) return [];
@@ -35,12 +39,15 @@ export function isRecent({ at }: Announcement, nowMs: number): boolean {
   return nowMs - at < RECENT_MS;
 }
 
-/** All groups of an invitation or a join. */
+/** Returns all groups of an invitation or a join. */
 export function groupIdsOf({ group_id, group_ids }: Pick<OpenedInvitation, 'group_id' | 'group_ids'>): string[] {
   return group_ids ?? (group_id === null ? [] : [group_id]);
 }
 
-/** "Anna Müller (anna) invites you to Sales (sales) and lab". @param noun whether "the group" precedes the names. */
+/**
+ * Returns a sentence such as "Anna Müller (anna) invites you to Sales (sales) and lab".
+ * @param noun whether "the group" precedes the names.
+ */
 export function invitationSentence(opened: OpenedInvitation, noun = true): string {
   const nameOf = (id: string) => opened.group_names?.find(({ group_id }) => group_id === id)?.display_name;
   const groups = groupIdsOf(opened).map((id) => nameWithId(id, nameOf(id)));
@@ -49,7 +56,7 @@ export function invitationSentence(opened: OpenedInvitation, noun = true): strin
   return `${nameWithId(opened.user_id, opened.display_name)} invites you${into}`;
 }
 
-/** "a", "a and b", "a, b and c". */
+/** Joins names as "a", "a and b" or "a, b and c". */
 export function listOfNames(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

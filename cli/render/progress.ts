@@ -1,5 +1,5 @@
-// The progress bar of a transfer, on stderr: name, per cent, time left, rate, and below it the reason when nothing moves.
-// Draws nothing off a terminal or with NO_COLOR.
+// The progress bar of a transfer, on stderr: name, percentage, time left, rate, and below them the reason for a stall.
+// It prints nothing without a terminal or with NO_COLOR.
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
 import { isLively } from './paint.ts';
@@ -18,7 +18,7 @@ export interface TransferProgress {
 
 const BAR_COLUMNS_MIN = 8;
 const BAR_COLUMNS_MAX = 24;
-/** A name is not cut below this width to make room for the other fields. */
+/** A name is not truncated below this width to fit the other fields. */
 const NAME_COLUMNS_MIN = 24;
 const GAP = '  ';
 const FULL = '█';
@@ -31,7 +31,7 @@ export class ProgressBar {
   #latest: TransferProgress | null = null;
   #nextFrame: NodeJS.Timeout | null = null;
 
-  /** @param quiet draws nothing, terminal or not */
+  /** @param quiet disables the bar, even on a terminal. */
   constructor(label: string, quiet: boolean) {
     this.#title = escapeForTerminal(label);
     this.#lines = quiet || !isLively(process.stderr) ? null : new LiveLines(process.stderr);
@@ -43,7 +43,7 @@ export class ProgressBar {
     if (this.#nextFrame === null) this.#draw();
   }
 
-  /** Removes the bar and gives the cursor back. Safe to call again, or when nothing was drawn. */
+  /** Removes the bar and shows the cursor again. Safe to call twice, or before any output. */
   stop(): void {
     if (this.#nextFrame !== null) clearTimeout(this.#nextFrame);
     this.#nextFrame = null;
@@ -51,7 +51,7 @@ export class ProgressBar {
     this.#lines?.close({ keep: false });
   }
 
-  /** Draws at once, then at most once a frame. The last update is always drawn. */
+  /** Renders at once, and then at most once a frame. The last update is always rendered. */
   #draw(): void {
     this.#nextFrame = null;
     if (this.#latest === null) return;
@@ -67,8 +67,9 @@ export function bar(done: number, size: number, columns: number): string {
 }
 
 /**
- * `node.tar  ████░░░░  42%  12 s left  18.1 MB/s  4 peers  50.4 MB of 120.0 MB`, and the reason of a stall on lines of its own.
- * If it does not fit, the last fields are dropped first; the name, the per cent and the time left stay.
+ * Formats `node.tar  ████░░░░  42%  12 s left  18.1 MB/s  4 peers  50.4 MB of 120.0 MB`, and the reason for a stall on
+ * lines of its own.
+ * If the line does not fit, the last fields are dropped first; the name, the percentage and the time left stay.
  */
 export function progressLines(title: string, progress: TransferProgress, columns: number): string[] {
   const { percent, left, rate, peers, amount } = partsOf(progress);
@@ -88,7 +89,10 @@ export function progressLines(title: string, progress: TransferProgress, columns
   return [[name, ...drawn, ...after].join(GAP), ...reason];
 }
 
-/** One line for a log, without the name: `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder online`. */
+/**
+ * Formats one line for a log, without the name: `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder
+ * online`.
+ */
 export function progressText(progress: TransferProgress): string {
   const { percent, amount, rate, left, peers } = partsOf(progress);
   const reason = progress.reason ? escapeForTerminal(progress.reason) : null;

@@ -1,7 +1,10 @@
-// Draws a text as a QR code for a terminal.
+// Renders text as a QR code for a terminal.
 import { paint } from './paint.ts';
 
-/** Dark on light, whatever the terminal's colours, since not every camera reads an inverted QR code. */
+/**
+ * Returns the QR code as dark on light, whatever the terminal's colours, because not every camera reads an inverted
+ * code.
+ */
 export async function qrCodeOf(text: string): Promise<string> {
   const { renderUnicodeCompact } = await import('uqr');
   const { bgBlack, whiteBright } = paint(process.stdout);

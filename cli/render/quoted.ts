@@ -1,4 +1,4 @@
-// Quotes a word so that it can be typed in a shell again.
+// Quotes an argument for display, so that it can be pasted into a shell.
 
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';

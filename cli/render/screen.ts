@@ -3,29 +3,29 @@ import { widthOf, wrap } from './text.ts';
 
 type Stream = NodeJS.WriteStream;
 
-/** Narrower, and lines may be cut by the terminal itself. */
+/** The narrowest width that output is fitted to. A narrower terminal wraps lines itself. */
 const COLUMNS_MIN = 20;
 
 let isWhole = false;
 
-/** --full: long names, paths and hashes are shown whole, and the terminal wraps them as it likes. */
+/** Applies --full: long names, paths and hashes are not truncated, and the terminal does the wrapping. */
 export function showWhole(whole: boolean): void {
   isWhole = whole;
 }
 
-/** With --full, and whenever the answer goes to a file or a program. */
+/** Reports whether truncation is off: with --full, or when stdout is not a terminal. */
 export function showsWhole(): boolean {
   return isWhole || !process.stdout.isTTY;
 }
 
-/** Columns of the terminal behind a stream; Infinity when there is none, or with --full. */
+/** Returns the width of a stream's terminal; Infinity without a terminal, or with --full. */
 export function columnsOf(stream: Stream): number {
   return stream.isTTY && stream.columns > 0 && !isWhole
     ? Math.max(COLUMNS_MIN, stream.columns)
     : Number.POSITIVE_INFINITY;
 }
 
-/** The same regardless of --full, since redrawing in place must know how lines wrap. */
+/** Returns the terminal's width regardless of --full, because redrawing in place must know how lines wrap. */
 export function rowLength(stream: Stream): number {
   return stream.columns > 0 ? Math.max(COLUMNS_MIN, stream.columns) : Number.POSITIVE_INFINITY;
 }
@@ -38,7 +38,7 @@ export function print(stream: Stream, text: string): void {
   stream.write(`${lines.join('\n')}\n`);
 }
 
-/** If a line is too long, a command at its end gets its own line, so that users can copy it. */
+/** Wraps a line that is too long. A command at its end gets its own line, so that users can copy it. */
 function fitting(line: string, columns: number): string[] {
   const [sentence, command] = widthOf(line) > columns ? line.split(/(?<=:) (?=mt [^:]+$)/) : [line];
   const isWhole = command !== undefined && widthOf(command) <= columns;

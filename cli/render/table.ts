@@ -1,23 +1,23 @@
-// Listings for people: columns without borders that fit the terminal. Untrusted text is escaped here, in one place.
-// Linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
+// Formats tables without borders that fit the terminal. Untrusted text is escaped here, in one place. The time is
+// linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
 import { escapeForTerminal, isPlain } from './escape.ts';
 import { paint } from './paint.ts';
 import { columnsOf } from './screen.ts';
 import { cut, widthOf, wrap } from './text.ts';
 
 const GAP = '  ';
-/** Text is cut down to this width before a column is left out … */
+/** The width to which text is truncated before a column is omitted. */
 const COMFORTABLE = 20;
-/** … and to this one when none can be left out any more. */
+/** The width to which text is truncated once no more columns can be omitted. */
 const NARROWEST = 8;
-/** Without a terminal, a longer cell overflows instead of widening the column in all rows. */
+/** The widest padding without a terminal. A longer cell overflows instead of widening the column in all rows. */
 const PADDED_MAX = 40;
 
 /**
- * A title, with its text to the left. Or more about a column:
- * - `right` instead of `left`: numbers, which are never cut;
- * - `whole`: text that is of no use when something is missing, so it is cut last;
- * - `spare`: left out on a terminal that is too narrow, the highest number first.
+ * A column: the title of a left-aligned column, or an object with options.
+ * - `right` instead of `left`: right-aligned numbers, which are never truncated;
+ * - `whole`: text that is useless if incomplete, so it is truncated last;
+ * - `spare`: omitted on a terminal that is too narrow, the highest number first.
  */
 export type Column =
   | string
@@ -35,7 +35,10 @@ interface Laid {
   needs: number;
 }
 
-/** @returns a line for the titles and one for each row, without a closing newline; '' when there are no rows */
+/**
+ * Formats a table.
+ * @returns a line for the titles and one for each row, without a final newline; '' if there are no rows.
+ */
 export function table(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
   const listing = new Listing(columns);
   listing.add(columns.map((_, at) => rows.map((row) => row[at]!)));
@@ -56,7 +59,7 @@ export class Listing {
     });
   }
 
-  /** @param columns the cells of the next rows, one list for each column */
+  /** Appends rows. @param columns the rows' cells, one list for each column. */
   add(columns: readonly (readonly string[])[]): void {
     this.#count += columns[0]!.length;
     for (const [at, column] of this.#columns.entries()) {
@@ -73,7 +76,7 @@ export class Listing {
     }
   }
 
-  /** As `table`. */
+  /** Formats the rows added so far, as `table` does. */
   text(): string {
     if (this.#count === 0) return '';
     const room = columnsOf(process.stdout);
@@ -107,7 +110,7 @@ function freeWidth({ needs, canShrink }: Laid): number {
   return canShrink ? Math.min(needs, PADDED_MAX) : needs;
 }
 
-/** Which columns are shown in this room, and how wide each is. */
+/** Chooses the columns that fit into the available width, and the width of each. */
 function fit(all: readonly Laid[], room: number): { shown: readonly Laid[]; widths: readonly number[] } {
   let shown = all;
   for (;;) {
@@ -136,7 +139,7 @@ function shrink(columns: readonly Laid[], room: number, floor: number): number[]
   return widths;
 }
 
-/** `name  value` lines, names aligned, long values wrapped below themselves. Values are escaped. */
+/** Formats `name  value` lines with aligned values. Values are escaped, and long values wrap with a hanging indent. */
 export function facts(rows: readonly (readonly [name: string, value: string])[]): string {
   const width = Math.max(...rows.map(([name]) => name.length)) + GAP.length;
   const room = columnsOf(process.stdout) - width;

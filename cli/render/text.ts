@@ -1,5 +1,5 @@
-// Text measured and cut as a terminal shows it: in columns, not characters. Chinese, Japanese and Korean letters and emoji take two,
-// accents that join the letter before them take none.
+// Measures, truncates and wraps text in terminal columns, not characters. Chinese, Japanese and Korean letters and
+// emoji take two columns, and combining accents take none.
 import stringWidth from 'string-width';
 import { isPlain } from './escape.ts';
 
@@ -7,14 +7,14 @@ const ELLIPSIS = '…';
 /** Created lazily, since it costs a short command a quarter of its CPU time. */
 let segmenter: Intl.Segmenter | undefined;
 
-/** Columns that a terminal needs for this text. Colours take none. */
+/** Returns the text's width in terminal columns. Colour codes take none. */
 export function widthOf(text: string): number {
   return isPlain(text) ? text.length : stringWidth(text);
 }
 
 /**
- * The text in at most `columns`, with `…` where something is missing.
- * @param where `middle` keeps the ending, which tells files and paths apart
+ * Truncates the text to `columns`, with `…` in place of what is removed.
+ * @param where `middle` keeps the ending, which distinguishes files and paths.
  */
 export function cut(text: string, columns: number, where: 'end' | 'middle' = 'end'): string {
   if (widthOf(text) <= columns) return text;
@@ -37,9 +37,9 @@ function asManyAsFit(letters: readonly string[], columns: number): string[] {
 }
 
 /**
- * One line as several of at most `columns`, broken between words. Lines after the first are indented as the first one is, and by `hang` more.
- * A word that is longer than a line is cut in its middle. A final `sudo` command stays on one line, however long: pasted in parts, it would
- * run as other commands.
+ * Wraps a line between words, to at most `columns`. Later lines have the first line's indent plus `hang`. A word that
+ * is longer than a line is truncated in its middle. A final `sudo` command stays on one line, however long: pasted in
+ * parts, it would run as other commands.
  */
 export function wrap(line: string, columns: number, hang = 0): string[] {
   if (widthOf(line) <= columns) return [line];

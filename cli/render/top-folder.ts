@@ -6,7 +6,10 @@ import { escapeForTerminal } from './escape.ts';
 import { formatSize } from './numbers.ts';
 import { quoted } from './quoted.ts';
 
-/** After `mt sync` or `mt keep` has ended an arrived folder. */
+/**
+ * Returns the notice that `mt sync` or `mt keep` has stopped syncing the group's automatically created folder, if it
+ * has.
+ */
 export function endedLines(ended: string | undefined): string[] {
   return ended === undefined
     ? []

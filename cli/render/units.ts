@@ -12,20 +12,20 @@ import { cut } from './text.ts';
 
 export * from './numbers.ts';
 
-/** Longest --timeout, in seconds: a day. Longer is a mistake, and node's timers end at 24.8 days. */
+/** The longest --timeout, in seconds: a day. Longer is a mistake, and Node's timers overflow at 24.8 days. */
 const TIMEOUT_SECONDS_MAX = 86_400;
-/** Enough to tell the files of a group apart. */
+/** The digits of an abbreviated hash: enough to distinguish the files of a group. */
 const HASH_DIGITS = 10;
-/** Files that are named in a sentence, and the room that each name gets. */
+/** How many files a sentence names, and the width that each name gets. */
 const ONLY_HERE_SHOWN = 5;
 const NAME_COLUMNS = 40;
 
-/** A limit of this daemon: 0 means none. */
+/** Formats a bandwidth limit, where 0 means none. */
 export function formatLimit(bytesPerSecond: number): string {
   return bytesPerSecond === 0 ? 'no limit' : formatRate(bytesPerSecond);
 }
 
-/** Local time to the second, such as `2026-07-01 09:30:12`. */
+/** Formats local time to the second, such as `2026-07-01 09:30:12`. */
 export function formatTime(unixMs: number): string {
   const date = new Date(unixMs);
   const two = (value: number) => String(value).padStart(2, '0');
@@ -64,13 +64,13 @@ export function whoHasIt({ copies, keepers, kept }: Copies): string {
     : 'Nobody else has it yet. Members can fetch it while this computer is on.';
 }
 
-/** An abbreviated SHA-1; complete with --full or without a terminal. */
+/** Abbreviates a SHA-1, except with --full or without a terminal. */
 export function shortHash(hash: string): string {
   return showsWhole() ? hash : `${hash.slice(0, HASH_DIGITS)}…`;
 }
 
 /**
- * Milliseconds from seconds as typed after --timeout.
+ * Parses the seconds of --timeout into milliseconds.
  * @throws MtError USAGE
  */
 export function parseTimeout(text: string): number {
@@ -80,7 +80,7 @@ export function parseTimeout(text: string): number {
 }
 
 /**
- * The number of a file's version, as typed.
+ * Parses a file's version number.
  * @throws MtError INVALID_ARGUMENT
  */
 export function parseVersion(text: string): number {
@@ -92,14 +92,14 @@ export function parseVersion(text: string): number {
   );
 }
 
-/** Describes the router's answer to the port mapping request. */
+/** Describes the router's response to the port mapping request. */
 export function routerSays({ address, problem }: { address: string | null; problem: string | null }): string {
   if (address !== null)
     return `passes ${address} on to this computer${problem === null ? '' : ` until its time is over: ${problem}`}`;
   return problem === null ? 'is being asked to pass the port on' : `passes nothing on: ${problem}`;
 }
 
-/** @param sinceMs a `history_since` */
+/** Describes when a group's history begins. @param sinceMs a `history_since`. */
 export function historyStartText(groupId: string, sinceMs: number): string {
   return `The history of ${groupId} begins at ${formatTime(sinceMs)}.`;
 }

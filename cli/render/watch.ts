@@ -1,5 +1,5 @@
-// `show_downloads --watch`: the downloads as a table that stays on screen, redrawn in place.
-// Off a terminal or with NO_COLOR nothing is animated: it prints the plain lines again when they changed.
+// Implements `show_downloads --watch`: a table of downloads that is updated in place. Without a terminal or with
+// NO_COLOR, it prints the plain lines again whenever they change.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -53,7 +53,10 @@ async function pause(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** One row per download, with the reason of a stall below it. If they do not fit, complete ones are dropped first. */
+/**
+ * Formats one row per download, with the reason for a stall below it. If they do not fit, complete downloads are
+ * dropped first.
+ */
 function liveTable(rows: readonly DownloadRow[], height: number, columns: number): string[] {
   if (rows.length === 0) return ['There are no downloads.'];
   const byNeed = rows.toSorted((a, b) => Number(a.state === 'complete') - Number(b.state === 'complete'));

@@ -8,7 +8,7 @@ import { runMt } from './run-mt.ts';
 
 const RECONNECT_MS = 100;
 
-/** @returns null if no daemon answers there. */
+/** Returns a handle on the daemon at `socket`, or null if no daemon responds there. */
 export async function adoptDaemon(socket: string): Promise<Adopted | null> {
   const run = <T>(...words: string[]) => runMt<T>([...words, '--socket', socket]).catch(nullOn());
   const status = await run<{ pid: number; version: string; fingerprint: string }>('status');
@@ -17,7 +17,10 @@ export async function adoptDaemon(socket: string): Promise<Adopted | null> {
   return { pid, version, key: fingerprint, ended: untilRefused(socket), stop: () => run('daemon', 'stop') };
 }
 
-/** A daemon closes a silent connection after a while, so only a refusal shows its end. */
+/**
+ * Resolves once the daemon has exited. A daemon closes an idle connection after a while, so only a refused connection
+ * proves that.
+ */
 async function untilRefused(path: string): Promise<void> {
   for (;;) {
     const socket = orNull(() => connectOwn(path).socket);

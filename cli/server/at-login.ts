@@ -11,7 +11,7 @@ import {
 export const ENTRY_NAME = 'mini-torrent-server';
 const SEPARATE = ['tracker', 'gateway'];
 
-/** What it takes to start without anybody at the computer. */
+/** The advice on how to start at boot, without anybody at the computer. */
 export const AT_BOOT = {
   linux: `To start at boot and outlive your logout, it also needs: ${BEFORE_LOGIN_COMMAND}`,
   macos: 'To start at boot, it also needs automatic login (System Settings, Users & Groups), which FileVault prevents.',
@@ -22,12 +22,16 @@ export function serverStartsAtLogin(): boolean {
   return hasAutostart(ENTRY_NAME, process.env);
 }
 
-/** The programs that have entries of their own. */
+/** Returns the programs that have their own autostart entries. */
 export function separateEntries(): string[] {
   return SEPARATE.filter((program) => hasAutostart(`mini-torrent-${program}`, process.env));
 }
 
-/** @returns what was done, and a warning if it will have no effect. @throws MtError PERMISSION, DISK_FULL */
+/**
+ * Installs the server's autostart entry.
+ * @returns what was done, and a warning if it will have no effect.
+ * @throws MtError PERMISSION, DISK_FULL
+ */
 export function startServerAtLogin(): { text: string; warning: string | null } {
   // On Windows, a program in the foreground would keep a console window open.
   const args = ['server', 'start', '--no-input', ...(SYSTEM === 'windows' ? [] : ['--foreground'])];
@@ -40,7 +44,7 @@ export function startServerAtLogin(): { text: string; warning: string | null } {
   return { text: `The server starts when you log in: ${place}${also}\n${AT_BOOT}`, warning };
 }
 
-/** @returns what was done. @throws MtError PERMISSION */
+/** Removes the server's autostart entry. @returns what was done. @throws MtError PERMISSION */
 export function stopServerAtLogin(): string {
   return removeAutostart(ENTRY_NAME, process.env)
     ? 'It no longer starts when you log in.'

@@ -13,7 +13,11 @@ import { hasDocument, readDocument, writeDocument } from './files.ts';
 export const BACKUP_MARKER = '.mt-backups';
 const TEXT = 'mt server writes backups into this directory only while this file is here.\n';
 
-/** Also makes the directory. @param roots the daemon's folders. @throws MtError */
+/**
+ * Creates the backup directory and its marker.
+ * @param roots the daemon's folders, which must not contain it.
+ * @throws MtError
+ */
 export function markBackupDirectory(directory: string, roots: readonly string[] = []): void {
   requireOutsideFolders(directory, roots);
   try {
@@ -24,7 +28,7 @@ export function markBackupDirectory(directory: string, roots: readonly string[] 
   }
 }
 
-/** @returns null if backups may be written there. */
+/** Returns the error for a missing directory or marker, or null if backups may be written there. */
 export function markerError(directory: string): MtError | null {
   if (existsSync(join(directory, BACKUP_MARKER)) || isFromBeforeMarkers(directory)) return null;
   return new MtError(
@@ -34,7 +38,10 @@ export function markerError(directory: string): MtError | null {
   );
 }
 
-/** Marks the directory of release 0.5.0, once. That release may also have left backups below the mount point. */
+/**
+ * Adds the marker to a backup directory of release 0.5.0. It does so only once, because that release may also have left
+ * backups below the mount point.
+ */
 export function upgradeMarker(directory: string): void {
   orNull(() => {
     if (isFromBeforeMarkers(directory)) markBackupDirectory(directory);

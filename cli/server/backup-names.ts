@@ -4,38 +4,47 @@ export type BackupKind = 'daily' | 'change';
 
 interface Backup {
   readonly name: string;
-  /** The `seriesOf` its cluster. */
+  /** The series of the cluster that wrote the backup (`seriesOf`). */
   readonly owner: string;
   readonly kind: BackupKind;
   readonly atMs: number;
   readonly isFinished: boolean;
 }
 
-/** Many changes in a day must not push out the daily ones. */
+/**
+ * How many backups of each kind are kept. They are counted separately, so that many changes in a day do not displace
+ * the daily backups.
+ */
 const KEPT_COUNT: Readonly<Record<BackupKind, number>> = { daily: 7, change: 1 };
 
 const NAME = /^mt-server-(\w+)-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-(daily|change)\.backup(\.unfinished.*)?$/;
 
 /**
- * A backup displaces only those of its own cluster. A restore founds a new one, and so does a start without data: neither may delete the
- * backups from which the earlier one can be restored.
+ * Returns the id of a cluster's backup series. A backup displaces only those of its own series. A restore founds a new
+ * cluster, and so does a start without data: neither may delete the backups from which the earlier cluster can be
+ * restored.
  */
 export function seriesOf(clusterId: string): string {
   return clusterId.slice(0, 8);
 }
 
-/** The time is UTC, without the colons that some disks refuse. */
+/** Returns a backup's file name. The time is UTC, without the colons that some file systems refuse. */
 export function backupName(id: string, kind: BackupKind, atMs: number): string {
   return `mt-server-${id}-${new Date(atMs).toISOString().slice(0, 19).replaceAll(':', '')}Z-${kind}.backup`;
 }
 
-/** Unix ms; null without one. A time in the future comes from a wrong clock, and must not delay the next backup. */
+/**
+ * Returns the time of the last daily backup in Unix ms, or null. Future times are ignored: they come from a wrong
+ * clock, and must not delay the next backup.
+ */
 export function lastDailyAt(names: readonly string[], id: string, nowMs: number): number | null {
   const dailies = ownBackups(names, id).filter((one) => one.kind === 'daily' && one.isFinished && one.atMs <= nowMs);
   return dailies[0]?.atMs ?? null;
 }
 
-/** The files to delete once `made` is verified: its kind's oldest, and what interrupted backups have left. */
+/**
+ * Returns the files to delete once `made` is verified: the oldest of its kind, and the remains of interrupted backups.
+ */
 export function outdatedBackups(names: readonly string[], id: string, made: string): string[] {
   const all = ownBackups(names, id);
   const { kind } = ownBackups([made], id)[0]!;
@@ -43,7 +52,7 @@ export function outdatedBackups(names: readonly string[], id: string, made: stri
   return [...earlier.slice(KEPT_COUNT[kind] - 1), ...all.filter((one) => !one.isFinished)].map(({ name }) => name);
 }
 
-/** The newest finished backup of each cluster that has written to a directory, newest first. */
+/** Returns the newest finished backup of each cluster that has written to a directory, newest first. */
 export function newestBackups(names: readonly string[]): string[] {
   const finished = backupsAmong(names).filter((one) => one.isFinished);
   return [...Map.groupBy(finished, (one) => one.owner).values()].map(([newest]) => newest!.name);
@@ -57,7 +66,7 @@ function ownBackups(names: readonly string[], id: string): Backup[] {
   return backupsAmong(names).filter((one) => one.owner === id);
 }
 
-/** Newest first. */
+/** Parses the names that are backups, and sorts them newest first. */
 function backupsAmong(names: readonly string[]): Backup[] {
   return names
     .flatMap((name) => {

@@ -14,12 +14,19 @@ import { log } from './log.ts';
 import { runMt } from './run-mt.ts';
 import { sentenceOf } from './status.ts';
 
-/** Collects the changes of one action, and keeps the times in the backups' names distinct. */
+/**
+ * The delay before a backup. It batches the changes of one action, and keeps the times in the backups' names distinct.
+ */
 const COLLECT_MS = 1_500;
-/** Any member can cause changes. The pause after a backup is this multiple of its duration, which bounds their cost. */
+/**
+ * The pause after a backup, as a multiple of its duration. It bounds the cost of backups, which any member can trigger.
+ */
 const PAUSE_FACTOR = 4;
 const RETRY = { minMs: 10_000, maxMs: 900_000 };
-/** How often it looks at the clock, which may be set, for a missing marker, and for the note of `mt server mark`. */
+/**
+ * How often the schedule checks the clock (which may be set), a missing marker, and the file that `mt server mark`
+ * writes.
+ */
 const CHECK_MS = 3_000;
 
 export class BackupSchedule {
@@ -46,7 +53,7 @@ export class BackupSchedule {
     this.#wake();
   }
 
-  /** A backup under way is abandoned, and stays due. */
+  /** Stops the schedule. A backup in progress is abandoned, and stays due. */
   stop(): Promise<void> {
     this.#stopping.abort();
     this.#wake();
@@ -81,7 +88,10 @@ export class BackupSchedule {
     }
   }
 
-  /** @returns whether the marker was missing. The directory may then be on another disk than before. */
+  /**
+   * Waits until the directory has its marker.
+   * @returns whether the marker was missing. The directory may then be on another disk than before.
+   */
   async #waitedForMarker(): Promise<boolean> {
     const error = markerError(this.#directory);
     if (error) {
@@ -128,7 +138,7 @@ export class BackupSchedule {
   }
 }
 
-/** So that a restart does not forget it. */
+/** Records on disk that a backup is due, so that this survives a restart. */
 export function noteAccessChanged(): void {
   orNull(() => writeDocument('backup-due', {}));
 }

@@ -1,5 +1,5 @@
-// The server's status as commands show it: the supervisor's answer, with the warnings that the command finds itself.
-// The supervisor may be of an older release, and must not wait for a backup disk that hangs whenever it is asked.
+// The server's status as commands show it: the supervisor's response, plus warnings that the command computes itself.
+// The supervisor may be of an older release, and must not block on a hung backup disk at every query.
 
 import { nullOn } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
@@ -17,7 +17,7 @@ const NO_LINGERING = {
     'systemd starts the server only at your login, and stops it at your logout. To keep it running: loginctl enable-linger',
 };
 
-/** @returns null if no server runs. @throws MtError TIMEOUT */
+/** Returns the server's status, or null if no server runs. @throws MtError TIMEOUT */
 export async function currentStatus(): Promise<ServerStatus | null> {
   const answer = await askSupervisor();
   return answer && withLocalWarnings(answer);
@@ -40,12 +40,12 @@ export function withLocalWarnings(answer: ServerStatus): ServerStatus {
   return { ...status, store: status.store ?? null, backup_problem, warnings };
 }
 
-/** The warnings that do not repeat a program's `message`. */
+/** Returns the warnings that do not repeat a program's `message`. */
 export function furtherWarnings({ warnings }: ServerStatus): ServerWarning[] {
   return warnings.filter(({ code }) => code !== 'NOT_RUNNING' && code !== 'CERTIFICATE');
 }
 
-/** What the server on this computer knows against one of its addresses, such as a link. */
+/** Returns the local server's warnings that would make one of its URLs, such as a link, unreachable. */
 export async function whyUnreachable(address: string): Promise<string[]> {
   const status = await askSupervisor().catch(nullOn());
   if (!status?.url || !address.startsWith(`${status.url}/`)) return [];
@@ -55,7 +55,7 @@ export async function whyUnreachable(address: string): Promise<string[]> {
     .map(({ message }) => message);
 }
 
-/** A running program has a message only about its certificate. */
+/** Turns a program's message into a warning. A running program has a message only about its certificate. */
 function programWarnings({ name, state, message }: ProgramStatus): ServerWarning[] {
   if (message === null) return [];
   if (state === 'running') return [{ code: 'CERTIFICATE', message }];
@@ -64,13 +64,16 @@ function programWarnings({ name, state, message }: ProgramStatus): ServerWarning
   return [{ code: 'NOT_RUNNING', message: `The ${name} ${what}. ${message}` }];
 }
 
-/** A program that was restarted may have come from a newer package. */
+/**
+ * Completes the status from a supervisor of 0.5.0. A restarted program's version is unknown, because it may come from a
+ * newer package.
+ */
 function ofFirstRelease(answer: ServerStatus): ServerStatus {
   const programs = answer.programs.map((one) => ({ ...one, version: one.restarts === 0 ? FIRST_RELEASE : null }));
   return { ...answer, version: FIRST_RELEASE, programs, warnings: [] };
 }
 
-/** An upgrade of the package stops nothing. */
+/** Returns a warning if the server runs another version than `mt`. Upgrading the package restarts nothing. */
 function versionWarnings({ programs, version }: ServerStatus): ServerWarning[] {
   const others = [...programs, { name: 'supervisor', version }].filter((one) => one.version && one.version !== VERSION);
   if (others.length === 0) return [];

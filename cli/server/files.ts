@@ -27,26 +27,31 @@ export function defaultGatewayDir(): string {
   return join(stateDir(process.env), 'gateway');
 }
 
-/** For a reader that can do without the file. @returns null if it is missing or damaged. */
+/** Reads a document that the caller can do without. @returns null if it is missing or damaged. */
 export function readDocument<N extends DocumentName>(name: N): Document<N> | null {
   const value: unknown = orNull(() => JSON.parse(readFileSync(pathOf(name), 'utf8')));
   // Not the schema's output, which would drop the fields of a later release.
   return !Array.isArray(value) && v.is(DOCUMENTS[name], value) ? (value as Document<N>) : null;
 }
 
-/** For a reader that would do harm if it took a damaged file for none. @returns null if it is missing. @throws MtError INVALID_ARGUMENT */
+/**
+ * Reads a document where treating a damaged file as missing would do harm.
+ * @returns null if it is missing.
+ * @throws MtError INVALID_ARGUMENT if it is damaged.
+ */
 export function readIntact<N extends DocumentName>(name: N): Document<N> | null {
   if (isDamaged(name)) throw damageError(name);
   return readDocument(name);
 }
 
-/** Also if it is damaged. */
+/** Reports whether the file exists, even if it is damaged. */
 export function hasDocument(name: DocumentName): boolean {
   return existsSync(pathOf(name));
 }
 
 /**
- * An unchanged one is not written, so that a server can start on a full disk. A damaged one is kept under another name.
+ * Writes a document durably. An unchanged file is not written, so that a server can start on a full disk. A damaged
+ * file is kept under another name.
  * @throws MtError DISK_FULL, PERMISSION
  */
 export function writeDocument<N extends DocumentName>(name: N, value: Document<N>): void {
@@ -66,12 +71,16 @@ export function removeDocument(name: DocumentName): void {
   rmSync(pathOf(name), { force: true });
 }
 
-/** A server that went on without its options would change its address and stop its backups. @throws MtError INVALID_ARGUMENT */
+/**
+ * Returns the stored options. Damage is an error, because a server that continued without its options would change its
+ * address and stop its backups.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function storedOptions(): ServerOptions | null {
   return readIntact('options');
 }
 
-/** One for each file that is damaged, and for each that was kept when it was written again. */
+/** Returns a warning for each damaged file, and for each damaged copy that was kept when a file was rewritten. */
 export function damageWarnings(): ServerWarning[] {
   const damaged = (Object.keys(IF_DAMAGED) as DocumentName[]).filter(isDamaged).map(damageError).map(sentenceOf);
   const kept = (orNull(() => readdirSync(serverDir())) ?? [])
@@ -83,7 +92,10 @@ export function damageWarnings(): ServerWarning[] {
   return [...damaged, ...kept].map((message) => ({ code: 'DAMAGED_FILE', message }));
 }
 
-/** Another process may create or remove the file meanwhile, and that is no damage. */
+/**
+ * Reports whether the file exists but is invalid. Existence is checked twice, because another process may create or
+ * remove the file meanwhile.
+ */
 function isDamaged(name: DocumentName): boolean {
   return hasDocument(name) && readDocument(name) === null && hasDocument(name);
 }
@@ -93,7 +105,7 @@ function damageError(name: DocumentName): MtError {
   return new MtError('INVALID_ARGUMENT', `${what} in ${pathOf(name)} are damaged`, advice);
 }
 
-/** The program that takes an option; null for the supervisor's own. */
+/** Returns the program that takes an option; null for the supervisor's own options. */
 export function programOf(option: string): ProgramName | null {
   if (option === 'backup' || option === 'store') return null;
   if (option === 'socket') return 'daemon';

@@ -1,5 +1,5 @@
-// Notices when the running gateway's address or port no longer fits this computer. The gateway chooses both at its start, so a restart follows
-// the change.
+// Detects when the running gateway's address or port no longer fits this computer. The gateway chooses both at its
+// start, so a restart picks up the change.
 import { createServer } from 'node:net';
 import { HTTPS_PORT } from '../../codec/control/acme.ts';
 import type { Report } from '../../codec/control/supervision.ts';
@@ -13,9 +13,9 @@ type Known = Pick<LastStart, 'url' | 'is_own_address' | 'had_https_port'>;
 export class GatewayWatch {
   #known: Known | null;
   #report: Report = {};
-  /** This computer's, when the gateway started. */
+  /** This computer's IP addresses when the gateway started. */
   #addresses: string[] = [];
-  /** The address that people know, since a person last chose the options or the server started. */
+  /** The URL that people know: the first since the options last changed or the server started. */
   #firstUrl: string | undefined;
 
   /** @param last null if the options have changed since. */
@@ -24,7 +24,7 @@ export class GatewayWatch {
     this.#firstUrl = last?.url;
   }
 
-  /** What the next start needs to know. */
+  /** The state to store for the next start. */
   get known(): Known | null {
     return this.#known;
   }
@@ -42,7 +42,7 @@ export class GatewayWatch {
     };
   }
 
-  /** @returns null if a restart would improve nothing. */
+  /** Returns why the gateway should restart, or null if a restart would improve nothing. */
   async reasonToRestart(): Promise<string | null> {
     const { url, finds_address } = this.#report;
     if (url && finds_address && hasMoved(hostOf(url), { before: this.#addresses, now: ownAddresses() }))
@@ -50,7 +50,10 @@ export class GatewayWatch {
     return this.#hasLostPort && (await isFree(HTTPS_PORT)) ? `Port ${HTTPS_PORT} is available again.` : null;
   }
 
-  /** @param lacksCertificate otherwise the certificate authority has shown that port 443 is forwarded. */
+  /**
+   * Returns the warnings about the address and the port.
+   * @param lacksCertificate if false, the certificate authority has shown that port 443 is forwarded.
+   */
   warnings(lacksCertificate: boolean): ServerWarning[] {
     const { url, notice, finds_address, port } = this.#report;
     if (url === undefined) return [];
@@ -67,7 +70,10 @@ export class GatewayWatch {
     return Object.entries(messages).flatMap(([code, message]) => (message ? { code, message } : []));
   }
 
-  /** A gateway that never had the port must not take it from a proxy that is restarting. */
+  /**
+   * Whether the gateway had port 443 and lacks it now. A gateway that never had the port must not take it from a proxy
+   * that is restarting.
+   */
   get #hasLostPort(): boolean {
     return Boolean(this.#report.notice && this.#known?.had_https_port);
   }

@@ -5,7 +5,7 @@ export function withJitless(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''}${OPTION}` };
 }
 
-/** The programs that the supervisor starts need the compilers, and WebAssembly. */
+/** Removes the option again, because the supervisor's children need the compilers and WebAssembly. */
 export function removeJitless(env: NodeJS.ProcessEnv): void {
   if (env.NODE_OPTIONS?.endsWith(OPTION)) env.NODE_OPTIONS = env.NODE_OPTIONS.slice(0, -OPTION.length);
 }

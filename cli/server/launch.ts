@@ -22,7 +22,10 @@ const UNDER_SYSTEMD = 'systemd runs it. Its log: journalctl --user -u mini-torre
 const BESIDE_SYSTEMD =
   'It runs outside systemd, which this session cannot reach, or whose unit starts another installation.';
 
-/** Resolves once the supervisor has started, under systemd if that has its unit. @throws MtError once none of them runs. */
+/**
+ * Starts the supervisor, under systemd if its unit is installed, and resolves once it is ready.
+ * @throws MtError after all of the server's programs have exited.
+ */
 export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal: AbortSignal): Promise<Launched> {
   const launch: Launch = { ...wanted, output: 'parent' };
   const args = prepare(launch);
@@ -61,7 +64,11 @@ function withSecondLine({ status, text }: Launched, line: string): Launched {
   return { status, text: text.replace(/$/m, `\n${line}`) };
 }
 
-/** Becomes the supervisor, so that a service manager or a container sees one process. @returns its exit number, on Windows, which cannot. */
+/**
+ * Replaces this process with the supervisor, so that a service manager or a container sees one process. Windows cannot
+ * do that, and runs a child.
+ * @returns the child's exit code.
+ */
 export async function launchInForeground(wanted: Omit<Launch, 'output'>, isJson: boolean): Promise<number> {
   const args = prepare({ ...wanted, output: isJson ? 'json' : 'text' });
   enterDirectory(serverDir());
@@ -71,7 +78,10 @@ export async function launchInForeground(wanted: Omit<Launch, 'output'>, isJson:
   return code ?? 1;
 }
 
-/** It works in its own directory, so that it keeps no other disk busy. @returns its arguments. */
+/**
+ * Creates the supervisor's own working directory, so that it keeps no other disk busy.
+ * @returns the supervisor's arguments.
+ */
 function prepare(launch: Launch): string[] {
   try {
     makePrivateDirectory(serverDir());

@@ -54,7 +54,7 @@ async function main({ output, ...own }: Launch): Promise<void> {
   }
 }
 
-// The command that started it has ended, and the log's disk may be full.
+// Ignores write errors: the launching command has exited, and the log's disk may be full.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 removeJitless(process.env);
 const launch = orNull(() => v.parse(launchSchema, JSON.parse(process.argv[3]!)));

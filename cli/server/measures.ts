@@ -1,4 +1,4 @@
-// What `mt server status` and `mt doctor` measure themselves: the disks, and the certificate's end.
+// What `mt server status` and `mt doctor` measure themselves: disk space, and the certificate's expiry.
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statfsSync } from 'node:fs';
 import { readCertificateStatus } from '../../codec/control/acme.ts';
@@ -13,7 +13,10 @@ import { type FullStatus, RESTART, type ServerStatus, type ServerWarning } from 
 /** A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of those. */
 const LOW_SHARE = 0.05;
 const LOW_BYTES_MAX = 10 * 2 ** 30;
-/** The gateway renews only the certificate of `--domain`. */
+/**
+ * How long before its expiry a `--cert` certificate gets a warning. The gateway renews only the certificate of
+ * `--domain`.
+ */
 const CERTIFICATE_NOTICE_MS = 14 * DAY_MS;
 
 type Measures = Pick<FullStatus, 'disk_free' | 'disk_size' | 'certificate_until' | 'warnings'>;
@@ -45,7 +48,7 @@ export function measure({ store }: Pick<ServerStatus, 'store'>, nowMs: number): 
   };
 }
 
-/** null if it is missing, or does not know its size. */
+/** Returns the free and total bytes of a path's disk; null if the path is missing, or the disk reports no size. */
 function diskOf(path: string): { path: string; free: number; size: number } | null {
   const stats = orNull(() => statfsSync(path));
   const free = stats && freeBytes(stats);

@@ -1,4 +1,4 @@
-// What `mt server start` tells a person: once it is ready, and when a program cannot start.
+// The messages of `mt server start`: when it is ready, and when a program cannot start.
 import type { Report } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
@@ -23,12 +23,12 @@ const PROGRAMS = {
 export interface Started {
   readonly options: ServerOptions;
   readonly reported: Report;
-  /** null at the first start, also after a restore or a switch from separate programs. */
+  /** The previous start. null at the first start, and after a restore or a switch from separate programs. */
   readonly last: LastStart | null;
   readonly status: Pick<ServerStatus, 'programs' | 'store' | 'warnings'>;
 }
 
-/** It leaves out what the warnings say. */
+/** Returns the text printed once the server has started. It omits what the warnings already cover. */
 export function readyText(started: Started): string {
   const { options, reported, status } = started;
   const { url, fingerprint, notice, has_groups } = reported;
@@ -78,8 +78,9 @@ To go on with this one: mt join`;
 }
 
 /**
- * The programs' own advice is about starting a second one, and about their own command lines.
- * @param stored the options of the previous start or a restore, which the person has not typed now.
+ * Rewrites a program's start-up error for `mt server start`. The program's own advice is about starting a second
+ * instance, and about its own command line.
+ * @param stored the options of the previous start or a restore, which the user has not typed now.
  */
 export function explainedFailure(error: unknown, name: keyof typeof PROGRAMS, stored: ServerOptions): unknown {
   if (!isMtError(error)) return error;
@@ -104,7 +105,7 @@ export function explainedFailure(error: unknown, name: keyof typeof PROGRAMS, st
   return new MtError(error.code, message, [own, flags.length > 0 && ofStored].filter(Boolean).join(' ') || undefined);
 }
 
-/** As a person types them. */
+/** Formats options as command-line flags. */
 export function flagsOf(options: ServerOptions): { option: string; text: string }[] {
   return Object.entries(options).map(([option, value]) => ({
     option,

@@ -1,4 +1,4 @@
-// Which network a server needs before it starts. At boot, its service may run before the computer has an address.
+// Decides whether a server must wait for the network. At boot, its service may run before the computer has an address.
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { orNull } from '../../codec/or-null.ts';
@@ -10,7 +10,10 @@ export const WAITING_FOR_NETWORK = `This computer lacks an address that the serv
 const LOCAL_OR_ANY = /^(127\.|0\.0\.0\.0$|::1?$)/;
 const LINK_LOCAL = /^(169\.254\.|fe[89ab].:)/i;
 
-/** Options that were just typed may be wrong, and should fail at once. */
+/**
+ * Reports whether the start should wait for an address. It waits only with stored options: newly typed options may be
+ * wrong, and should fail at once.
+ */
 export function waitsForNetwork(options: ServerOptions): boolean {
   const last = readDocument('last-start');
   if (last === null || !areStored(options)) return false;
@@ -26,8 +29,8 @@ export function hostOf(url: string): string {
 }
 
 /**
- * Whether a new address has replaced the one that the gateway found. One that was there before, such as a container bridge's, replaces
- * nothing: the cable may only be unplugged.
+ * Reports whether a new address has replaced the gateway's. An address that existed before, such as a container
+ * bridge's, does not count: the cable may only be unplugged.
  */
 export function hasMoved(host: string, { before, now }: Record<'before' | 'now', readonly string[]>): boolean {
   if (now.includes(host) && !LOCAL_OR_ANY.test(host)) return false;
@@ -35,7 +38,7 @@ export function hasMoved(host: string, { before, now }: Record<'before' | 'now',
   return now.some((one) => isUsable(one) && isIP(one) === isIP(host) && !before.includes(one));
 }
 
-/** Whether an option tells a program to listen on an address that is not among these. */
+/** Reports whether an option names a listen address that is not among `addresses`. */
 export function lacksListenAddress(options: ServerOptions, addresses: readonly string[]): boolean {
   return ['tracker-listen', 'listen', 'peer-listen'].some((name) => {
     const host = String(options[name] ?? '').replace(/^\[|\]?:\d+$/g, '');
@@ -44,9 +47,9 @@ export function lacksListenAddress(options: ServerOptions, addresses: readonly s
 }
 
 /**
- * Whether a start would now fail to listen, or the gateway would take loopback as its public address.
- * @param formerUrl the gateway's address at the previous start.
- * @param addresses this computer's.
+ * Reports whether a start would now fail to listen, or the gateway would take loopback as its public address.
+ * @param formerUrl the gateway's URL at the previous start.
+ * @param addresses this computer's IP addresses.
  */
 export function lacksNetwork(options: ServerOptions, formerUrl: string, addresses: readonly string[]): boolean {
   if (lacksListenAddress(options, addresses)) return true;

@@ -8,7 +8,7 @@ import { isCopyDue, OFFSITE_RETRY } from './offsite-state.ts';
 import { runMt } from './run-mt.ts';
 import { sentenceOf } from './status.ts';
 
-/** How often it looks at the clock, and for the settings of `mt offsite start`. */
+/** How often the schedule checks the clock and the settings of `mt offsite start`. */
 const CHECK_MS = 3_000;
 
 export class OffsiteSchedule {
@@ -28,7 +28,7 @@ export class OffsiteSchedule {
     if (hasDocument('offsite')) orNull(() => writeDocument('offsite-due', { at: Date.now() }));
   }
 
-  /** A copy under way is abandoned, and stays due. */
+  /** Stops the schedule. A copy in progress is abandoned, and stays due. */
   stop(): Promise<void> {
     this.#stopping.abort();
     return this.#running;
@@ -36,7 +36,8 @@ export class OffsiteSchedule {
 
   async #run(): Promise<void> {
     const { signal } = this.#stopping;
-    // On a full disk, a run cannot record its failure, and would be due again at once.
+    // The pause after a failure is also kept in memory. On a full disk, a run cannot record its failure, and would be
+    // due again at once.
     let pause = { startedAt: null as number | null, untilMs: 0 };
     while (await sleep(CHECK_MS, true, { signal }).catch(() => false)) {
       const settings = readDocument('offsite');

@@ -4,27 +4,30 @@ import { backoffMs } from '../../codec/backoff.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { storedErrorSchema } from './status.ts';
 
-/** Any member can change access, so this bounds the copies that members cause. */
+/**
+ * The interval between copies after a change of access. Any member can change access, so this bounds the copies that
+ * members cause.
+ */
 const AFTER_CHANGE_MS = 3_600_000;
 export const OFFSITE_RETRY = { minMs: 300_000, maxMs: 6 * 3_600_000 };
 
 const count = v.pipe(v.number(), v.minValue(0));
 const timeOrNull = v.nullable(v.number());
 
-/** Written by `mt offsite start` and `stop`. All times in this file are Unix ms. */
+/** The settings that `mt offsite start` and `stop` write. All times in this file are Unix ms. */
 export const offsiteSettingsSchema = v.object({
-  /** Random. It changes with the repository, so that the record of another one does not count. */
+  /** A random id. It changes with the repository, so that another repository's record is ignored. */
   id: v.string(),
-  /** Null after `stop`. */
+  /** When the copies were turned on; null after `stop`. */
   started_at: timeOrNull,
-  /** Those of the recovery file, so they are secret. */
+  /** The recovery file's environment variables, which are secret. */
   variables: v.pipe(
     v.record(v.string(), v.string()),
     v.check((variables) => 'RESTIC_REPOSITORY' in variables),
   ),
-  /** Days; null keeps every copy. */
+  /** The retention in days; null keeps every copy. */
   keep: v.nullable(count),
-  /** Bytes a second; 0 is no limit. */
+  /** The bandwidth limit in bytes a second; 0 is no limit. */
   limit: count,
   ping: v.nullable(v.string()),
   /** Where `start` found restic, rclone and ssh. Release 0.6.0 did not store them. */
@@ -41,38 +44,38 @@ const coverageSchema = v.object({
   files: count,
   size: count,
   missing: count,
-  /** Up to ten of them. */
+  /** Up to ten of the missing files. */
   missing_files: v.optional(v.array(missingFileSchema)),
   /** Current files that neither the copy nor any computer has. */
   lost: count,
   reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
-  /** Only for a team group. */
+  /** Whether the server stores the group. Set only for a team group. */
   stored: v.optional(v.picklist(['on', 'off', 'waiting'])),
 });
 export type GroupCoverage = Readonly<v.InferOutput<typeof coverageSchema>>;
 
-/** Written only under the lock of offsite/lock.ts. */
+/** The results of the runs. It is written only under the lock of offsite/lock.ts. */
 export const offsiteRecordSchema = v.object({
   /** `id` and `started_at` of the settings of the last run. */
   id: v.string(),
   started_at: timeOrNull,
   /** When the last run began, or when it ended if it has. */
   tried_at: v.number(),
-  /** It stays true if the run is killed. */
+  /** Whether a run is in progress. It stays true if the run is killed. */
   is_running: v.boolean(),
   /** The runs since the last copy, including one under way. */
   attempts: count,
   /** Why the last run made no copy. */
   error: v.nullable(storedErrorSchema),
-  /** What went wrong in the last run that made one. */
+  /** What went wrong in the last run that made a copy. */
   problems: v.pipe(v.array(v.string()), v.readonly()),
-  /** What a check has found, until a check of all data passes. */
+  /** The damage that a check has found, until a check of all data passes. */
   damage: v.nullable(v.string()),
   last_at: timeOrNull,
   last_complete_at: timeOrNull,
   oldest_at: timeOrNull,
   checked_at: timeOrNull,
-  /** Of the last weekly check and prune, or else of the first copy. */
+  /** The time of the last weekly check and prune, or else of the first copy. */
   maintained_at: timeOrNull,
   /** How many checks have passed, which selects the part that the next one reads. */
   checks: count,

@@ -21,7 +21,7 @@ module.exports = function runCached(file, saveEvent) {
   var stats = fs.fstatSync(fd);
   var source = fs.readFileSync(fd, 'utf8');
   fs.closeSync(fd);
-  // V8 compares only the length of the source, so the name has to tell one build from the next.
+  // V8 compares only the length of the source, so the name must identify the build.
   var name = prefixOf(file) + [stats.dev, stats.ino, stats.size, stats.ctimeMs].join('-');
   var cachedData = directory ? readOwn(path.join(directory, name)) : undefined;
   var wrapped = '(function (exports, require, module, __filename, __dirname) {\n' + source + '\n})';
@@ -44,7 +44,7 @@ function prefixOf(file) {
   return 'bundle-' + (hash >>> 0) + '-';
 }
 
-/** The cache is code, and is in the temporary directory: only a file that nobody else can have written is used. */
+/** Reads the cache, unless another user could have written it: it is code, and is stored in the temporary directory. */
 function readOwn(file) {
   var fd;
   try {
@@ -61,7 +61,7 @@ function readOwn(file) {
   }
 }
 
-/** Whether another user could move a file into the directory. */
+/** Reports whether another user could move a file into the directory. */
 function isShared(directory) {
   var stats = fs.lstatSync(directory);
   return (

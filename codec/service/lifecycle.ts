@@ -1,4 +1,4 @@
-// How mt-trackerd, mt-peerd and the gateway end: on a signal, on an unexpected error, or because they cannot start.
+// How mt-trackerd, mt-peerd and the gateway exit: on a signal, on an unexpected error, or because they cannot start.
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../errors.ts';
 import { COMMIT } from '../system/base/build.ts';
@@ -7,7 +7,7 @@ import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
 import { onSupervisorGone, tellSupervisor } from './supervised.ts';
 
-/** A clean stop takes milliseconds. A hanging disk must not block the exit. */
+/** The timeout of a clean stop, which normally takes milliseconds. A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;
 
 type OnFatal = (error: unknown) => void;
@@ -38,7 +38,7 @@ export function stopOnSignal(log: Logger, close: () => Promise<unknown>, onFatal
   return stop;
 }
 
-/** A configuration that cannot be read again leaves the program running. */
+/** Reloads the configuration. A failure is only logged, and the program keeps running. */
 export function tryReload(log: Logger, reload: () => void): void {
   try {
     reload();

@@ -13,7 +13,7 @@ import startsGateway from '../../bin/starts-gateway.cjs';
 
 const PROGRAMS = ['peerd', 'trackerd', 'thumbnail-worker', 'confine-worker'];
 
-/** Afterwards, `process.argv` from index 1 on starts the same program again. */
+/** Selects the program, and rewrites `process.argv` so that from index 1 on it starts the same program again. */
 function chooseProgram(): string {
   const linked = /^mt-(peerd|trackerd)(\.exe)?$/i.exec(basename(process.argv0))?.[1];
   if (linked) process.argv.splice(1, 1, linked.toLowerCase());
@@ -35,7 +35,7 @@ function run(program: string): void {
   script.runInThisContext()(module.exports, require, module, process.execPath, '');
 }
 
-/** Windows closes the console of a double-clicked program when it exits. */
+/** Waits for Enter after a failure, since Windows closes the console of a double-clicked program when it exits. */
 function keepErrorVisible(code: number): void {
   if (code === 0 || !isatty(0)) return;
   writeSync(2, 'Press Enter to close this window.\n');

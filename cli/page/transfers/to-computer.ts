@@ -108,7 +108,7 @@ export function shareCopy(group_id: string, { path: name, parts }: Share): Task 
   };
 }
 
-/** @param path on this computer. Nothing is copied. */
+/** Returns the task that shares a local path without copying it. */
 export function shareInPlace(group_id: string, path: string, name: string): Task {
   const send = async (progress: Progress): Promise<Skip | undefined> =>
     (await publish(name, (options) => ask('upload_file', { path, group_id, ...options }, reading(progress))))
@@ -124,7 +124,10 @@ function reading({ signal, report }: Progress) {
   };
 }
 
-/** @param use false: it has not taken the copy, which is then deleted. */
+/**
+ * Copies the parts to the page's server, and calls `use` with the batch's id. The copy is deleted unless `use` returns
+ * true.
+ */
 async function withCopy(
   parts: readonly DroppedItem[],
   { signal, report }: Progress,

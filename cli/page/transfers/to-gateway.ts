@@ -49,7 +49,10 @@ export function planAtGateway(group_id: string, directory: string): Plan<Dropped
   };
 }
 
-/** The gateway compares the SHA-1 with that of the named revision, and the trackers refuse the upload if that revision is no longer the newest. */
+/**
+ * Saves the editor's text at a gateway. The gateway compares the SHA-1 with that of the named revision, and the
+ * trackers refuse the upload if that revision is no longer the newest.
+ */
 export async function saveAtGateway({ groupId: group_id, path, content, replacedSha1, signal }: Save): Promise<void> {
   const body = JSON.stringify({ group_id, path, size: content.size });
   const { existing, as_of } = await request<UploadCheck>('POST', '/upload', { body, signal });

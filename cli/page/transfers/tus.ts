@@ -1,16 +1,19 @@
-// Sends one file to a gateway with tus. Each `send` is one attempt, and the queue repeats it: tus-js-client's own retries give up during a
-// gap, and start from the first byte when a HEAD is answered with 503.
+// Sends one file to a gateway with tus. Each `send` is one attempt, which the queue retries: tus-js-client's own
+// retries give up during an outage, and start from the first byte when a HEAD returns 503.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { AnswerError, STOPPED } from '../api/server.ts';
 import { randomWord, requireReadable } from './dropped.ts';
 import { type Progress, SMALL_BYTES_MAX, type Task, TEMPORARY } from './queue.ts';
 
-/** The most that a gap costs behind a proxy that buffers requests. */
+/** The bytes per request: the most that an outage wastes behind a proxy that buffers requests. */
 const CHUNK_BYTES = 8 * 2 ** 20;
-/** After a sleep or a change of network, a request may neither go on nor fail. */
+/** The idle timeout. After a sleep or a change of network, a request may hang without failing. */
 const SILENCE_MS_MAX = 45_000;
-/** Two visitors whose files do not fit a link together would displace each other for ever. */
+/**
+ * The most restarts from the first byte. Two visitors whose files together exceed a link's quota would displace each
+ * other for ever.
+ */
 const RESTARTS_MAX = 3;
 const NO_ANSWER = { code: TEMPORARY, ...withCause('The server does not answer', 'upload_cut') };
 
@@ -20,7 +23,10 @@ type Response = import('tus-js-client').HttpResponse;
 let library: Promise<Library> | null = null;
 let failedUrl: string | undefined;
 
-/** Chromium remembers that an import has failed, and names the address. Another query makes it ask again. */
+/**
+ * Loads tus-js-client on demand. Chromium caches a failed import, so a retry adds a random query to the URL that the
+ * error names.
+ */
 export function loadTus(): Promise<Library> {
   library ??= (failedUrl ? import(`${failedUrl}?${randomWord()}`) : import('tus-js-client')).catch((error: Error) => {
     failedUrl ??= /https?:[^\s?]+\.js/.exec(error.message)?.[0];
@@ -42,7 +48,7 @@ export class TusTask implements Task {
   constructor(endpoint: string, file: File, metadata: Readonly<Record<string, string>>) {
     this.#endpoint = new URL(endpoint, location.href).href;
     this.#file = file;
-    // With `key`, the gateway recognises a creation whose answer was lost.
+    // With `key`, the gateway recognises a creation whose response was lost.
     this.#metadata = { ...metadata, mtime: (Math.max(0, file.lastModified) / 1_000).toFixed(3), key: randomWord() };
   }
 
@@ -88,7 +94,7 @@ export class TusTask implements Task {
       chunkSize: CHUNK_BYTES,
       retryDelays: null,
       storeFingerprintForResuming: false,
-      // Only at first, because a browser may not show a refusal that comes while it is still sending.
+      // Only in the first attempt, because a browser may hide a refusal that arrives while it is still sending.
       uploadDataDuringCreation: this.#attemptCount++ === 0 && size <= SMALL_BYTES_MAX,
       onUploadUrlAvailable: () => {
         this.#url = upload.url;
@@ -120,7 +126,7 @@ export class TusTask implements Task {
   #errorOf(method: string, response: Response): AnswerError {
     const status = response.getStatus();
     const [code, sentence] = response.getHeader('upload-error')?.split(' ') ?? [];
-    // Without that header, a proxy has answered.
+    // Without that header, the response is a proxy's.
     const message = sentence
       ? decodeURIComponent(sentence)
       : `The upload was refused on its way to the server (HTTP ${status})`;
@@ -128,7 +134,7 @@ export class TusTask implements Task {
       const brief = response.getHeader('upload-error-message');
       return new AnswerError(brief ? { code: TEMPORARY, message: decodeURIComponent(brief) } : NO_ANSWER);
     }
-    // The next HEAD tells another offset from a conflict.
+    // The next HEAD distinguishes an offset mismatch from a real conflict.
     const again = new AnswerError({ code: TEMPORARY, message: 'The upload is being resumed' });
     if (method === 'PATCH' && status === 409) return again;
     this.#isAllSent = false;

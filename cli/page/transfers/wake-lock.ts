@@ -12,7 +12,10 @@ export function keepAwake(isBusy: boolean): void {
   update();
 }
 
-/** Uploads continue in a browser that lacks the API, or refuses to save its battery. */
+/**
+ * Acquires or releases the wake lock. Failures are ignored: a browser may lack the API, or refuse in order to save its
+ * battery.
+ */
 function update(): void {
   const step = async (): Promise<void> => {
     if (!isWanted) await lock?.release();

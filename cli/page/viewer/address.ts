@@ -3,29 +3,32 @@
 /** The state of a history entry that lies directly after its listing's. */
 const AFTER_LISTING = 'after listing';
 
-/** null: the viewer is closed. */
+/** Returns the viewed file's path; null if the viewer is closed. */
 export function viewedPath(): string | null {
   return new URLSearchParams(/\?.*/.exec(location.hash)?.[0]).get('view') || null;
 }
 
-/** Whether the address asks for the file's versions, as that of `mt desktop show` does. */
+/** Reports whether the URL requests the file's versions, as that of `mt desktop show` does. */
 export function wantsVersions(): boolean {
   return location.hash.endsWith('&details');
 }
 
-/** Adds a history entry, so that Back closes the viewer. */
+/** Opens a file in the viewer with a new history entry, so that Back closes it. */
 export function openViewer(path: string): void {
   history.pushState(AFTER_LISTING, '', addressOf(path));
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
-/** Adds no history entry. */
+/** Changes the viewed file without adding a history entry. null closes the viewer. */
 export function viewInstead(path: string | null): void {
   history.replaceState(history.state, '', addressOf(path));
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
-/** Somebody who came straight to the viewer's address stays on this page. */
+/**
+ * Closes the viewer. It goes back only if the listing is the previous history entry, so a user who came straight to the
+ * viewer stays on this page.
+ */
 export function closeViewer(): void {
   if (history.state !== AFTER_LISTING) return viewInstead(null);
   // Going back takes a moment, in which a second call must not go back further.

@@ -23,7 +23,7 @@ import {
   type ViewedFile,
 } from './source.tsx';
 
-/** A table is drawn a part at a time, so it may be longer than a text. */
+/** The size limit of a CSV preview. A table is rendered incrementally, so it may be longer than a text. */
 const TABLE_BYTES_MAX = 2 * 2 ** 20;
 
 /** The file that was last shown as text, and the encoding that the user chose for it. */
@@ -49,7 +49,7 @@ export function Content({ file }: Props) {
   return <View file={file} />;
 }
 
-/** Without swipe and zoom, which gallery.tsx adds. */
+/** Shows a picture, without the swipe and zoom that gallery.tsx adds. */
 function Picture({ file }: Props) {
   const picture = useLoaded(file.key, (signal) => loadPicture(file, signal));
   if (picture === null || picture instanceof Error) return <Sentence problem={picture} />;

@@ -1,5 +1,5 @@
-// Swipe and zoom, by PhotoSwipe. It gets only pictures that picture.ts has accepted. Any other file is an empty slide, above which the
-// viewer shows a sentence or a player.
+// The picture gallery, with swipe and zoom by PhotoSwipe. PhotoSwipe gets only pictures that picture.ts has accepted.
+// Any other file is an empty slide, above which the viewer shows a message or a player.
 import type { default as PhotoSwipe, SlideData } from 'photoswipe';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
@@ -7,10 +7,13 @@ import { viewInstead } from './address.ts';
 import { isDrawing, type LoadedPicture, loadPicture } from './picture.ts';
 import { Caption, notLoaded, Sentence, useLoaded, type ViewedFile } from './source.tsx';
 
-/** PhotoSwipe omits any element whose name is set to false, but its types list only some of the names. */
+/**
+ * Turns off the loading indicator. PhotoSwipe omits any element whose name is set to false, but its types list only
+ * some of the names.
+ */
 const WITHOUT_PRELOADER: object = { preloader: false };
 
-/** The longer side of a drawing at its largest zoom. */
+/** The longer side of an SVG image at its largest zoom. */
 const DRAWING_PIXELS = 2_048;
 
 export function Gallery({ files, file }: { files: readonly ViewedFile[]; file: ViewedFile }) {
@@ -23,7 +26,7 @@ export function Gallery({ files, file }: { files: readonly ViewedFile[]; file: V
     slides.current = new Slides(library.default, box.current!, () => redraw({}));
     return () => slides.current!.close();
   }, [library]);
-  // At once, so that no swipe can come between a drawing and its effect.
+  // A layout effect, so that no swipe can come between a render and its effect.
   useLayoutEffect(() => slides.current?.show(files, file));
   const outcome = library instanceof Error ? library : (slides.current?.outcomeOf(file) ?? null);
   return (
@@ -47,7 +50,7 @@ class Slides {
   /** The open picture and its two neighbours, by key. */
   readonly #loads = new Map<string, { outcome: LoadedPicture | Error | null; readonly ended: AbortController }>();
   #swipe: PhotoSwipe | null = null;
-  /** As PhotoSwipe knows them. */
+  /** The files as last passed to PhotoSwipe. */
   #files: readonly ViewedFile[] = [];
   #index = 0;
 
@@ -129,7 +132,7 @@ class Slides {
       imageClickAction: 'zoom',
       bgClickAction: false,
       tapAction: false,
-      // The viewer's window has the keys, the buttons and the closing.
+      // The viewer's dialog handles keys, buttons and closing.
       escKey: false,
       arrowKeys: false,
       trapFocus: false,

@@ -1,4 +1,4 @@
-// Fetches a part of the viewer when it is first needed, together with the viewer's styles.
+// Fetches a module of the viewer when it is first needed, together with the viewer's styles.
 
 export const NOT_LOADED = 'The viewer could not be loaded. Check your connection, and reload the page.';
 

@@ -1,5 +1,5 @@
-// A Markdown file with its pictures and links. No URL of the file is requested as written: `ViewedFile.resolve` finds a file of the same
-// group or link for it, or nothing.
+// Renders a Markdown file with its pictures and hyperlinks. No URL in the file is requested as written:
+// `ViewedFile.resolve` maps it to a file of the same group or public link, or to nothing.
 import { type ComponentChildren, h } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
@@ -9,7 +9,10 @@ import { Scroller } from './formats/scroller.tsx';
 import { type LoadedPicture, loadPicture } from './picture.ts';
 import { type Neighbour, noPreview, useLoaded, type ViewedFile } from './source.tsx';
 
-/** Each takes a few requests. Together they may have the pixels of one picture. */
+/**
+ * The most pictures shown per file, because each takes a few requests. Together they share the pixel limit of one
+ * picture.
+ */
 const PICTURES_MAX = 100;
 const OUTSIDE = 'outside the shared files';
 const TOO_MANY = 'this file has too many pictures';
@@ -55,7 +58,7 @@ function nodesOf(file: ViewedFile, text: string): ComponentChildren {
   return parseMarkdown(text).map(nodeOf);
 }
 
-/** Loads one picture at a time, because `mt web` keeps only its latest addresses. */
+/** Returns a queue that loads one picture at a time, because `mt web` keeps only its latest content URLs. */
 function pictureQueue(): (target: Neighbour) => Load {
   let last: Promise<unknown> = Promise.resolve();
   let pixelsLeft = PIXELS_MAX;
@@ -86,7 +89,10 @@ function Absent({ name, reason }: { name: string; reason: string }) {
   return <span class="chip">{`Picture${name && `: ${name}`} (${reason})`}</span>;
 }
 
-/** The page's fragment is the viewer's own address, so it must not change. */
+/**
+ * Scrolls to the heading that `fragment` names. The page's own fragment holds the viewer's route, so it must not
+ * change.
+ */
 function scrollToHeading(event: Event, fragment: string): void {
   event.preventDefault();
   const lettersOf = (text: string): string => text.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');

@@ -1,5 +1,5 @@
-// A docx or xlsx file. Its libraries turn content into markup, so they run in a frame that has no origin and may request nothing
-// (frame/main.tsx). They get the file only after it was unpacked within limits.
+// Shows a docx or xlsx file. The libraries turn content into markup, so they run in a frame that has no origin and may
+// request nothing (frame/main.tsx). They get the file only after it was unpacked within limits.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { formatSize } from '../../render/numbers.ts';
@@ -7,9 +7,9 @@ import { closeViewer } from './address.ts';
 import { type FrameAnswer, type OfficeFile, OfficeRefusal, REFUSALS, unpackOffice } from './formats/office-zip.ts';
 import { noPreview, readBytes, Sentence, useLoaded, type ViewedFile } from './source.tsx';
 
-/** The whole file is held in memory. */
+/** The largest office file that is shown, because the whole file is held in memory. */
 const OFFICE_BYTES_MAX = 64 * 2 ** 20;
-/** A small file can still ask for endless work, such as one picture a million times. */
+/** The time limit for rendering. A small file can still cause endless work, such as one picture a million times. */
 const DRAW_MS_MAX = 30_000;
 
 export function Office({ file }: { file: ViewedFile }) {

@@ -1,5 +1,6 @@
-// A PDF, drawn by pdf.js. The file is parsed in a worker that may request nothing. Only its pages' look, text and notes are used: the
-// parts of pdf.js for scripts, forms and links are never loaded or called. Pages are fetched and drawn when they come near the screen.
+// Renders a PDF with pdf.js. The file is parsed in a worker that may request nothing. Only the pages' graphics, text
+// and notes are used: the parts of pdf.js for scripts, forms and hyperlinks are never loaded or called. Pages are
+// fetched and rendered when they come near the viewport.
 import type * as PdfJs from 'pdfjs-dist';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
@@ -10,20 +11,20 @@ import { noPreview, notLoaded, Sentence, useLoaded, type ViewedFile } from './so
 /** The directory of pdf.js's own files (esbuild.config.ts). */
 declare const PDFJS_URL: string;
 
-/** Each has an element from the start. */
+/** The most pages shown, because each has an element from the start. */
 const PAGES_MAX = 3_000;
-/** Of one page. Safari on a phone draws nothing on a larger canvas. */
+/** The most pixels in one page's canvas. Safari on a phone renders nothing on a larger canvas. */
 const CANVAS_PIXELS_MAX = 2 ** 24;
 const CANVAS_SIDE_MAX = 2 ** 14;
 const RANGE_BYTES = 512 * 1024;
 const ZOOMS = [0.5, 0.75, 1, 1.5, 2, 3, 4];
-/** Of a page without zoom on a wide screen. */
+/** The width of a page without zoom on a wide screen. */
 const PAGE_WIDTH_MAX = 960;
 
 const NOTES_PER_PAGE_MAX = 200;
 const NOTE_CHARACTERS_MAX = 10_000;
 
-/** What is read of pdf.js's untyped annotations. */
+/** The fields that are read from pdf.js's untyped annotations. */
 interface Annotation {
   readonly subtype: string;
   readonly titleObj?: { readonly str: string };
@@ -34,7 +35,7 @@ interface Annotation {
 interface Opened {
   readonly library: typeof PdfJs;
   readonly pdf: PdfJs.PDFDocumentProxy;
-  /** Of the first page, which stands for the others until they are loaded. */
+  /** The first page's aspect ratio, which is assumed for the other pages until they are loaded. */
   readonly aspect: number;
 }
 
@@ -56,7 +57,8 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
   );
   const [library, url] = await Promise.all([loading, file.locate()]);
   signal.throwIfAborted();
-  // Our own worker, because pdf.js would wait for a busy one to end, and would parse in the page if it could start none.
+  // Starts our own worker, because pdf.js would wait for a busy worker to exit, and would parse in the page if it could
+  // start none.
   const port = new Worker(`${PDFJS_URL}pdf.worker.js`, { type: 'module' });
   const failed = new Promise((resolve) => port.addEventListener('error', resolve)).then(notLoaded);
   const verbosity = library.VerbosityLevel.ERRORS;
@@ -81,7 +83,7 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
     const { width, height } = (await pdf.getPage(1)).getViewport({ scale: 1 });
     return { library, pdf, aspect: width / height };
   } catch (error) {
-    // A failed connection is not a damaged file.
+    // Throws if the connection failed, which must not be reported as a damaged file.
     await file.locate();
     throw (error as Error).name === 'InvalidPDFException'
       ? noPreview('This file is damaged or is not a PDF, so it has no preview')
@@ -93,7 +95,10 @@ function tooOld(): never {
   throw noPreview('This browser is too old to show PDFs. Update it, or download the file');
 }
 
-/** Character maps, two symbol fonts, and the decoders for scans. Other fonts that a file lacks come from the system. */
+/**
+ * Fetches pdf.js's data files: character maps, two symbol fonts, and the decoders for scans. Other fonts that a file
+ * lacks come from the system.
+ */
 class OwnFiles {
   async fetch({ filename }: { filename: string }): Promise<Uint8Array> {
     const response = await fetch(PDFJS_URL + encodeURIComponent(filename));
@@ -207,7 +212,10 @@ function Page({ opened, number, width }: { opened: Opened; number: number; width
   );
 }
 
-/** The page's picture has at most a note's icon. A pop-up repeats its parent's text. */
+/**
+ * Returns the text of a page's notes, because the rendered page shows at most their icons. Pop-ups are skipped: each
+ * repeats its parent's text.
+ */
 function notesOf(annotations: readonly Annotation[], pageNumber: number): string[] {
   const notes = annotations.flatMap(({ subtype, titleObj, contentsObj, richText }) => {
     if (/^(FileAttachment|Sound|Movie|Screen|RichMedia|3D)$/.test(subtype))
@@ -221,7 +229,7 @@ function notesOf(annotations: readonly Annotation[], pageNumber: number): string
   return more > 0 ? [...notes, `Not shown: ${plural(more, 'more note')}.`] : notes;
 }
 
-/** The page's picture, and above it the invisible text that can be selected, found and read aloud. */
+/** Renders a page to a canvas, and overlays the invisible text that can be selected, searched and read aloud. */
 async function draw(
   library: typeof PdfJs,
   page: PdfJs.PDFPageProxy,

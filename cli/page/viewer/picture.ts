@@ -6,22 +6,22 @@ import { isTooLarge } from './formats/pixels.ts';
 import { hasSecondPage, isTiff, type ReadRange } from './formats/tiff.ts';
 import { noPreview, readBytes, type ViewedFile } from './source.tsx';
 
-/** No event says that the header has arrived. */
+/** How often a loading picture's size is polled, because no event reports that the header has arrived. */
 const HEADER_POLL_MS = 100;
 const TAIL_BYTES = 4 * 1024;
-/** The last bytes of a small file may be from its headers. */
+/** A JPEG up to this size is always checked in full, because its last bytes may belong to its headers. */
 const SMALL_JPEG_BYTES_MAX = 256 * 1024;
 const CHECKED_JPEG_BYTES_MAX = 64 * 2 ** 20;
-/** Up to a PNG's width and height. */
+/** The length of a file's start that includes a PNG's width and height. */
 const HEAD_BYTES = 24;
 
 export interface LoadedPicture {
   readonly image: HTMLImageElement;
-  /** What it lacks of the file. */
+  /** A note on what the shown picture lacks compared with the file. */
   readonly remark: string | null;
 }
 
-/** @throws AnswerError */
+/** Loads a picture, or the server's converted copy if the browser cannot read it. @throws AnswerError */
 export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promise<LoadedPicture> {
   if (file.size === 0) throw noPreview('This file is empty');
   const url = await file.locate();
@@ -39,14 +39,18 @@ export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promis
     hasPages && 'Only the first page is shown.',
     !image && 'This is a converted copy. Download the file for full quality.',
   ];
-  // The browser does not say whether the connection failed, but another read does.
+  // The browser does not report whether the connection failed, but another read reveals it.
   return {
     image: image ?? (await loadCopy(file, await read(0, HEAD_BYTES), signal)),
     remark: remarks.filter(Boolean).join(' ') || null,
   };
 }
 
-/** @returns null if the browser cannot read it. @throws AnswerError if it has too many pixels. */
+/**
+ * Loads `src` into a detached image.
+ * @returns null if the browser cannot read it.
+ * @throws AnswerError if it has too many pixels.
+ */
 async function loadImage(file: ViewedFile, src: string, signal: AbortSignal): Promise<HTMLImageElement | null> {
   signal.throwIfAborted();
   const image = Object.assign(new Image(), { alt: `Preview of ${file.path}`, draggable: false });
@@ -64,7 +68,10 @@ async function loadImage(file: ViewedFile, src: string, signal: AbortSignal): Pr
   return null;
 }
 
-/** The server's copy of a picture that the browser cannot read. @throws AnswerError with the reason why there is none. */
+/**
+ * Loads the server's converted copy of a picture that the browser cannot read.
+ * @throws AnswerError with the reason why there is no copy.
+ */
 async function loadCopy(file: ViewedFile, head: Uint8Array, signal: AbortSignal): Promise<HTMLImageElement> {
   const format = isHeic(head) ? 'HEIC' : isTiff(head) ? 'TIFF' : null;
   if (format === null) throw unreadable(head);
@@ -95,7 +102,10 @@ function tooLarge({ naturalWidth, naturalHeight }: Parameters<typeof isTooLarge>
   return noPreview(`This picture is too large to show: ${size} pixels`);
 }
 
-/** A large file is read a second time only if its last bytes give cause. @returns null if it was not read. */
+/**
+ * Checks whether a JPEG is complete. A large file is read a second time only if its last bytes suggest truncation.
+ * @returns null if the file was not read.
+ */
 async function checkJpeg(
   { path, size }: ViewedFile,
   read: ReadRange,
@@ -106,7 +116,7 @@ async function checkJpeg(
   return { end: jpegEndOf(bytes), bytes };
 }
 
-/** @returns a data URL. The page's policy allows no blob. */
+/** Returns the JPEG with an end marker appended, as a data URL: the page's policy allows no blob URLs. */
 function withEndMarker(jpeg: Uint8Array): Promise<string> {
   const reader = new FileReader();
   reader.readAsDataURL(new Blob([jpeg as Uint8Array<ArrayBuffer>, Uint8Array.of(0xff, 0xd9)], { type: 'image/jpeg' }));
@@ -115,7 +125,7 @@ function withEndMarker(jpeg: Uint8Array): Promise<string> {
   );
 }
 
-/** A drawing has no pixels of its own, and takes any size. */
+/** Reports whether the file is a vector image, which has no pixel size and scales freely. */
 export function isDrawing({ path }: ViewedFile): boolean {
   return /\.svg$/i.test(path);
 }

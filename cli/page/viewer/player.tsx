@@ -1,9 +1,9 @@
-// Video and audio. A browser that lacks one of a file's two codecs plays the other track, and reports no error.
+// Plays video and audio. A browser that lacks one of a file's two codecs plays the other track, and reports no error.
 import { useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { Caption, noPreview, Sentence, useLoaded, type ViewedFile } from './source.tsx';
 
-/** Chrome, Firefox and Safari each tell in their own way whether there is sound. */
+/** A video element with the vendor properties by which Chrome, Firefox and Safari report whether there is sound. */
 interface Video extends HTMLVideoElement {
   readonly webkitAudioDecodedByteCount?: number;
   readonly mozHasAudio?: boolean;

@@ -1,30 +1,34 @@
-// A file as the viewer knows it, the reading of its bytes, and the sentence that takes its place when it cannot be shown.
+// The viewer's description of a file, the functions that read it, and the message that replaces it when it cannot be
+// shown.
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
 import { AnswerError, UNREACHABLE } from '../api/server.ts';
 import { type DecodedText, decodeText } from './formats/text.ts';
 import { NOT_LOADED } from './load.ts';
 
-/** More would freeze the tab. */
+/** The most text that is shown. More would freeze the tab. */
 export const TEXT_BYTES_MAX = 256 * 1024;
 
 export interface ViewedFile {
   readonly path: string;
   readonly size: number;
-  /** Differs between files, and whenever a file's content does. */
+  /** A cache key, which differs between files and between versions of a file. */
   readonly key: string;
-  /** @returns the address of one version's bytes, which answers ranges. @throws AnswerError if nobody can supply them. */
+  /**
+   * Returns the URL of one version's bytes, which supports range requests.
+   * @throws AnswerError if no computer can supply them.
+   */
   readonly locate: () => Promise<string>;
-  /** Asks the server for a copy of a picture that every browser shows. null: the server does not have this version. */
+  /** Requests a copy of a picture in a format that every browser shows. null: the server does not have this version. */
   readonly convert: ((signal: AbortSignal) => Promise<ThumbnailAnswer>) | null;
-  /** What a relative URL in this file names. @returns null if that is outside the group or the link. */
+  /** Resolves a relative URL in this file. @returns null if the target is outside the group or the link. */
   readonly resolve: (url: string) => Neighbour | null;
 }
 
 export interface Neighbour {
-  /** The address of the page that shows it. */
+  /** The URL of the page that shows the target. */
   readonly href: string;
-  /** @returns null if there is no such file. */
+  /** Looks up the target. @returns null if there is no such file. */
   readonly find: (signal: AbortSignal) => Promise<ViewedFile | null>;
 }
 
@@ -36,12 +40,12 @@ export function noPreview(message = 'There is no preview for this file'): Answer
   return new AnswerError({ code: 'NO_PREVIEW', message });
 }
 
-/** For a library that could not be fetched. */
+/** Throws the error for a library that could not be fetched. */
 export function notLoaded(): never {
   throw new AnswerError({ code: 'NOT_LOADED', message: NOT_LOADED.replace(/\.$/, '') });
 }
 
-/** At most `length` bytes from an address. @throws AnswerError with the server's sentence. */
+/** Reads at most `length` bytes from a URL. @throws AnswerError with the server's message. */
 export async function readBytes(
   url: string,
   length: number,
@@ -59,7 +63,7 @@ export async function readBytes(
   }
 }
 
-/** @throws AnswerError, also if the file is not text. */
+/** Reads and decodes at most `bytesMax` bytes of a file. @throws AnswerError, also if the file is not text. */
 export async function readText(
   file: ViewedFile,
   bytesMax: number,
@@ -73,7 +77,10 @@ export async function readText(
   return { ...decoded, isCut };
 }
 
-/** Runs `load` once for each key, and aborts it when the key changes. @returns null until it has ended. */
+/**
+ * Runs `load` once for each key, and aborts it when the key changes.
+ * @returns its result or error, or null while it runs.
+ */
 export function useLoaded<T>(key: string, load: (signal: AbortSignal) => Promise<T>): T | Error | null {
   const slot = useMemo(() => ({ outcome: null as T | Error | null }), [key]);
   const [, redraw] = useState({});
@@ -89,7 +96,11 @@ export function useLoaded<T>(key: string, load: (signal: AbortSignal) => Promise
   return slot.outcome;
 }
 
-/** @param problem null: it is still loading. A library's own message would mean nothing to the reader. */
+/**
+ * Shows why a file cannot be displayed. A library's own message is replaced, because it would mean nothing to the
+ * reader.
+ * @param problem null: the file is still loading.
+ */
 export function Sentence({ problem }: { problem: Error | null }) {
   if (problem === null) return <p class="sentence quiet">Loading …</p>;
   const known =
@@ -102,7 +113,7 @@ export function Sentence({ problem }: { problem: Error | null }) {
   );
 }
 
-/** Says what a picture or a video lacks. */
+/** Shows a note on what a picture or a video lacks. */
 export function Caption({ text }: { text: string | null }) {
   return text === null ? null : (
     <p class="caption" role="status">

@@ -1,4 +1,5 @@
-// The viewer's window, for both pages and for links: a file's name, its content, its versions or details, and the steps to its neighbours.
+// The viewer's dialog, for both pages and for links: a file's name, its content, its versions or details, and buttons
+// for the previous and next file.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
@@ -14,7 +15,7 @@ import { Scroller } from './formats/scroller.tsx';
 import { Gallery } from './gallery.tsx';
 import { Sentence, type ViewedFile } from './source.tsx';
 
-/** The search for the open file's neighbours ends after this many files of the listing. */
+/** The most files of the listing that are loaded to find the open file's neighbours. */
 const SEARCHED_FILES_MAX = 1_000;
 
 interface ViewerProps {
@@ -55,7 +56,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
     const onKey = (event: KeyboardEvent) => {
       if (dialogs.value.at(-1) !== id || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
       if (event.key === 'Escape') {
-        // The window stays until the address has changed, so that no click on the listing comes between.
+        // The dialog stays open until the URL has changed, so that no click on the listing comes between.
         event.preventDefault();
         return closeViewer();
       }
@@ -128,7 +129,10 @@ function Step({ text, isPossible, onClick }: { text: string; isPossible: boolean
   );
 }
 
-/** Pictures and videos are stepped through together, as in a camera roll, and all other files together. */
+/**
+ * Reports whether the file is a picture or a video. These are stepped through together, as in a camera roll; all other
+ * files form a second sequence.
+ */
 function isInGallery(path: string): boolean {
   return ['image', 'video'].includes(previewKindOf(path));
 }

@@ -1,4 +1,4 @@
-// This computer: who is logged in, whether all is well, limits, and what is shared from here.
+// The "This computer" view: the logged-in user, the connection, bandwidth limits, and what is shared from here.
 import { useEffect, useState } from 'preact/hooks';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
@@ -101,7 +101,10 @@ function connectionText({ reachable, total }: { reachable: number; total: number
   return `${reachable} of ${total} reachable`;
 }
 
-/** The note of a missing or changed file names commands, for which there are buttons. */
+/**
+ * Returns the text for a share's state. The daemon's note for a missing or changed file is not used: it names commands,
+ * for which the page has buttons.
+ */
 function stateOf({ note, state }: ShareRow): string {
   return note !== undefined && state !== 'missing' && state !== 'changed' ? note : SHARE_STATES[state];
 }

@@ -1,4 +1,4 @@
-// One group: its status line and its tabs.
+// The view of one group: its status line and its tabs.
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
 import { FileManager } from '../files/files.tsx';

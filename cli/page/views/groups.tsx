@@ -1,4 +1,4 @@
-// The groups: one's own first, then those that one may ask to join.
+// The list of groups: the user's own first, then those that the user may ask to join.
 import { useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
@@ -21,12 +21,12 @@ import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
-/** Fewer fit on a screen without a search. */
+/** The number of groups from which a search field is shown. Fewer fit on a screen. */
 const SEARCH_FROM = 8;
-/** A network may have thousands. */
+/** The most other groups that are listed. A cluster may have thousands. */
 const OTHERS_MAX = 100;
 
-/** `children` stand above the other groups, of which there may be many. */
+/** Lists the groups. `children` are placed above the other groups, of which there may be many. */
 export function GroupList({ children }: { children: preact.ComponentChildren }) {
   const [wanted, setWanted] = useState('');
   const all = groups.value;
@@ -90,7 +90,7 @@ export function GroupList({ children }: { children: preact.ComponentChildren }) 
   );
 }
 
-/** Until a tracker answers: the groups whose files can be listed from this computer's folders. */
+/** Lists the groups that have a folder on this computer. Shown until a tracker responds. */
 function LocalGroups() {
   return (
     <div class="groups">
@@ -121,7 +121,7 @@ function GroupLink({ groupId, children }: { groupId: string; children?: preact.C
   );
 }
 
-/** The number of pending join requests. */
+/** A badge with the number of pending join requests. */
 export function Waiting({ count }: { count: number }) {
   const words = `${count} ${count === 1 ? 'person asks' : 'people ask'} to join`;
   return (

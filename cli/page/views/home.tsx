@@ -1,4 +1,4 @@
-// Home: what changed lately in all of the user's groups, and one search across them.
+// The Home view: recent changes in all of the user's groups, and one search across them.
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
@@ -17,7 +17,7 @@ import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 const RECENT_MS = 5_000;
-/** A search reads every name, so it waits for a pause in the typing, and is never polled. */
+/** The debounce delay of the search. A search reads every name, so it is never polled. */
 const TYPING_MS = 150;
 
 const DEEDS: Partial<Record<RecentRow['type'], string>> = {
@@ -139,7 +139,7 @@ interface RowProps {
   readonly groupId: string;
   readonly path: string;
   readonly isDirectory: boolean;
-  /** The row then leads to the history, where the deletion can be undone. */
+  /** Whether the file was deleted. The row then leads to the history, where the deletion can be undone. */
   readonly isGone?: boolean;
   readonly at: number | null;
   readonly children: ComponentChildren;
@@ -157,7 +157,7 @@ function Row({ groupId, path, isDirectory, isGone = false, at, children }: RowPr
       <span class="quiet when">{at !== null && formatWhen(at)}</span>
     </>
   );
-  // The viewer's own part of the address has only the path.
+  // Puts the group into the URL, because the viewer's own part of the URL has only the path.
   const nameGroup = (): void => history.replaceState(null, '', hrefTo('home', groupId));
   return (
     <li>

@@ -1,4 +1,4 @@
-// The program itself on this computer: whether it starts at login, and whether the server offers a newer version.
+// The switch that starts the program at login, and the notice that the server offers a newer version.
 import { useEffect, useState } from 'preact/hooks';
 import type { AtLogin, Update } from '../../desktop/web/answers.ts';
 import { request } from '../api/server.ts';
@@ -6,7 +6,7 @@ import { NOT_AT_LOGIN } from '../folder/first-run.tsx';
 import { keepFresh } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
 
-/** The page's server answers from its daily check. */
+/** How often the page polls for an update. The page's server returns the result of its daily check. */
 const UPDATE_MS = 3_600_000;
 
 export function AtLoginSwitch() {

@@ -1,4 +1,4 @@
-// The banner for what stops every folder: a daemon that is not running, trackers that do not answer, or a logout.
+// The banner for problems that stop every folder: a stopped daemon, unreachable trackers, or a logout.
 import { useState } from 'preact/hooks';
 import { causeOf, explain } from '../../../codec/causes/causes.ts';
 import { isGateway } from '../api/mode.ts';
@@ -11,7 +11,7 @@ import { ProxyDialog } from './proxy.tsx';
 export function TroubleBar() {
   const why = trouble.value;
   if (why?.code === 'DAEMON_UNREACHABLE') {
-    // A new installation has no daemon yet, and gets the welcome.
+    // A new installation has no daemon yet, and shows the welcome view instead.
     return status.value === null && !computer.value?.is_set_up ? null : <StoppedDaemon />;
   }
   if (why) return <Bar title={why.message} text={why.advice} />;

@@ -14,7 +14,7 @@ type Way = 'join' | 'login' | 'create';
 const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', create: 'Create your account' };
 
 export function Welcome() {
-  // Without a daemon only a code helps: it tells where the trackers are.
+  // Without a daemon the user needs a code, which contains the trackers' addresses.
   const [firstWay] = useState<Way>(status.value === null ? 'join' : 'login');
   const [choice, setChoice] = useState<{ way: Way; note?: string; isByLoginCode?: boolean } | null>(null);
   const way = choice?.way ?? (computer.value?.is_set_up ? 'login' : firstWay);

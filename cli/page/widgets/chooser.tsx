@@ -1,4 +1,4 @@
-// Folders of this computer, to choose a file or a place in. A path can be typed too, or its beginning.
+// A browser of this computer's directories, for choosing a file or a directory. A path or its prefix can also be typed.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Folder, FolderEntry } from '../../desktop/web/answers.ts';
@@ -8,11 +8,11 @@ import { Icon } from './icons.tsx';
 import { attempt } from './notices.tsx';
 
 interface ChooserProps {
-  /** Empty: the home directory. */
+  /** The directory shown first. Empty: the home directory. */
   readonly start: string;
-  /** Null: only a folder can be chosen. */
+  /** Called with the chosen file. null: only a folder can be chosen. */
   readonly onFile: ((file: FolderEntry) => void) | null;
-  /** Buttons below the list. @param folder that is shown */
+  /** Renders the buttons below the list. @param folder the folder that is shown. */
   readonly children: (folder: Folder) => ComponentChildren;
 }
 

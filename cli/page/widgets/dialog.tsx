@@ -1,4 +1,5 @@
-// The browser's own dialog: it keeps the focus inside and closes with Escape. Afterwards the focus is where it was.
+// Dialogs built on the browser's `<dialog>`, which traps the focus and closes with Escape. Closing restores the
+// previous focus.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.tsx';
@@ -16,7 +17,7 @@ let modalCount = 0;
 /** Keeps a `<dialog>` open while its component is mounted. `id` names it for `Notices`. */
 export function useModal() {
   const dialog = useRef<HTMLDialogElement>(null);
-  // `useId` would repeat itself in the editor, which has a tree of its own.
+  // `useId` would produce duplicates in the editor, which has its own component tree.
   const [id] = useState(() => `dialog ${modalCount++}`);
   useEffect(() => {
     const element = dialog.current!;
@@ -24,7 +25,7 @@ export function useModal() {
     element.showModal();
     dialogs.value = [...dialogs.value, id];
     return () => {
-      // While it is open, nothing outside it takes the focus.
+      // Closes the dialog first: while it is open, nothing outside it can take the focus.
       element.close();
       dialogs.value = dialogs.value.filter((other) => other !== id);
       forgetErrors(id);
@@ -54,9 +55,9 @@ export function Dialog({ title, onClose, children }: DialogProps) {
 interface DialogButtonProps {
   readonly text: ComponentChildren;
   readonly class?: string;
-  /** For screen readers, where the text does not name the object. */
+  /** The label for screen readers, where the text does not name the object. */
   readonly label?: string;
-  /** The dialog. It is mounted anew each time. */
+  /** Renders the dialog, which is mounted each time it opens. */
   readonly children: (close: () => void) => ComponentChildren;
 }
 
@@ -73,7 +74,7 @@ export function DialogButton({ text, class: className = 'quiet-button', label, c
 }
 
 interface FormDialogProps extends DialogProps {
-  /** The text of its button. */
+  /** The text of the submit button. */
   readonly action: string;
   readonly onSubmit: () => Promise<unknown>;
 }

@@ -1,5 +1,5 @@
-// Masks the characters that change the direction of writing in everything that the page shows. Preact's hook sees each element as it is
-// made, so no view can forget it. Values of fields and links stay as they are: they are sent back.
+// Masks bidirectional control characters in everything that the page shows. Preact's hook sees each element as it is
+// created, so no view can forget it. Field values and URLs are not masked, because they are sent back.
 import { options } from 'preact';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 

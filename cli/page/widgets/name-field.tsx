@@ -10,11 +10,11 @@ interface NameProps {
   readonly onInput: (name: string) => void;
   readonly autocomplete?: 'username';
   readonly autofocus?: boolean;
-  /** The name is being chosen, so its rule is shown. */
+  /** Whether the name is being chosen, in which case the naming rule is shown. */
   readonly isNew?: boolean;
 }
 
-/** The browser validates the name. It is trimmed, since phones append a space to a completed word. */
+/** A name input that the browser validates. The name is trimmed, because phones append a space to a completed word. */
 export function NameField({ text = 'Name', value, onInput, isNew = false, ...more }: NameProps) {
   const rule = useId();
   return (

@@ -9,16 +9,19 @@ interface Notice {
   readonly text: string;
   readonly advice: string | null;
   readonly isError: boolean;
-  /** Its dialog; null for the page. */
+  /** The id of the dialog that the notice belongs to; null for the page. */
   readonly dialog: string | null;
 }
 
 const SHOWN_MS = 5_000;
-/** More would cover the content. */
+/** The most notices shown at once. More would cover the content. */
 const NOTICES_MAX = 4;
 
 const notices = signal<readonly Notice[]>([]);
-/** The open dialogs, the topmost last. Everything outside that one is dimmed and hidden from screen readers. */
+/**
+ * The ids of the open dialogs, the topmost last. Everything outside the topmost is dimmed and hidden from screen
+ * readers.
+ */
 export const dialogs = signal<readonly string[]>([]);
 
 export function tell(text: string): void {
@@ -46,7 +49,7 @@ export async function attempt(work: () => Promise<unknown>, done?: string): Prom
   }
 }
 
-/** @param dialog null: those of the page. */
+/** Removes a dialog's error notices. @param dialog null: those of the page. */
 export function forgetErrors(dialog: string | null): void {
   notices.value = notices.value.filter((notice) => !notice.isError || notice.dialog !== dialog);
 }
@@ -61,7 +64,7 @@ function remove(notice: Notice): void {
   notices.value = notices.value.filter((other) => other !== notice);
 }
 
-/** @param dialog the dialog that shows them; null for the page. */
+/** Shows the notices while `dialog` is topmost. @param dialog null for the page. */
 export function Notices({ dialog }: { dialog: string | null }) {
   const isSeen = (dialogs.value.at(-1) ?? null) === dialog;
   return (

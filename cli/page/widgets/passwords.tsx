@@ -38,7 +38,10 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
   );
 }
 
-/** @returns why it may not be a new password, or null. @throws AnswerError if the list of common ones cannot be loaded. */
+/**
+ * Returns why `password` is too weak for a new password, or null.
+ * @throws AnswerError if the list of common passwords cannot be loaded.
+ */
 export async function weaknessOf(password: string, userId: string | null): Promise<AnswerError | null> {
   const weakness = await checkNewPassword(password, userId, async () => {
     const response = await fetch(`/${COMMON_PASSWORDS_FILE}`).catch(() => null);
@@ -48,25 +51,25 @@ export async function weaknessOf(password: string, userId: string | null): Promi
   return weakness && new AnswerError(weakness.toWire());
 }
 
-/** @throws AnswerError */
+/** Checks that a new password is strong enough. @throws AnswerError */
 export async function requireNewPassword(password: string, userId: string | null): Promise<void> {
   const weakness = await weaknessOf(password, userId);
   if (weakness) throw weakness;
 }
 
-/** For a failed login with a name and a password. @throws the error, with a hint if one of them was wrong. */
+/** Rethrows the error of a failed login, with a hint about capital letters if the name or the password was wrong. */
 export function hintAtCapitals(error: unknown): never {
   if (!(error instanceof AnswerError) || error.code !== 'BAD_CREDENTIALS') throw error;
   const suggestion = 'Capital letters count in both the user name and the password.';
   throw new AnswerError({ code: error.code, message: error.message, suggestion });
 }
 
-/** Below a login form. Nothing sends e-mail, so only a person can help. */
+/** The advice below a login form. Nothing sends e-mail, so only a person can reset a password. */
 export function ForgottenPassword() {
   return <p class="quiet">Forgot your password? Ask whoever runs your team’s server for a new one.</p>;
 }
 
-/** Runs the request that changes a password. */
+/** A wrapper around the request that changes a password. */
 export type Around = (work: () => Promise<unknown>) => Promise<unknown>;
 
 export function ChangePassword({ userId, around = (work) => work() }: { userId: string | null; around?: Around }) {

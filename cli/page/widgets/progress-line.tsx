@@ -1,4 +1,4 @@
-// How far a download is: a bar that assistive technology can read, and the words beside it.
+// A download's progress: a bar that assistive technology can read, and the text beside it.
 
 import { explain } from '../../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
@@ -17,7 +17,7 @@ export function ProgressLine({ transfer }: { transfer: DownloadRow }) {
   );
 }
 
-/** The time left and the rate, or the reason for a stall. */
+/** Returns the time left and the rate, or the reason for a stall. */
 function pace(row: DownloadRow): string {
   const { state, rate, bytes_done, size } = row;
   if (state === 'paused') return whyOf(row) ?? 'Paused';

@@ -1,4 +1,4 @@
-// A text as a QR code, black on white in both colour schemes.
+// Renders text as a QR code, black on white in both colour schemes.
 import { encode } from 'uqr';
 
 export function QrCode({ text, label }: { text: string; label: string }) {

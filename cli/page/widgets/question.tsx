@@ -1,4 +1,4 @@
-// A confirmation dialog that suspends an operation until it is answered.
+// A confirmation dialog that suspends an operation until the user answers.
 import { signal } from '@preact/signals';
 import { Dialog } from './dialog.tsx';
 
@@ -13,7 +13,7 @@ interface Question {
 const question = signal<Question | null>(null);
 let last: Promise<unknown> = Promise.resolve();
 
-/** Queues the question behind earlier ones. @returns the choice, or null if the dialog was closed. */
+/** Asks the user a question, after any earlier questions. @returns the choice, or null if the dialog was closed. */
 export function choose(title: string, text: string, choices: readonly string[]): Promise<string | null> {
   const answer = last.then(() => show(title, text, choices));
   last = answer;

@@ -1,25 +1,32 @@
-// The part of a login form that asks for a code, once the server has accepted the password and wants a second proof.
+// The part of a login form that prompts for a code, once the server has accepted the password and requires a second
+// factor.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { AnswerError, STOPPED } from '../api/server.ts';
 
-/** A login code has about a hundred characters, and a recovery code about twenty. */
+/**
+ * The length from which the input is treated as a login code. A login code has about a hundred characters, and a
+ * recovery code about twenty.
+ */
 const LOGIN_CODE_LENGTH_MIN = 40;
 
-/** At most one of them. `otp`: the app's code, or a recovery code. */
+/** The second factor of a login. At most one field is set. `otp`: the authenticator app's code, or a recovery code. */
 export interface Proof {
   readonly otp?: string;
   readonly loginCode?: string;
 }
 
 interface SecondProof {
-  /** For the form. Null until a code is wanted. */
+  /** The input to place in the form. null until a code is required. */
   readonly field: ComponentChildren;
-  /** Runs a login with what was typed. @throws AnswerError STOPPED when the field shows the refusal. */
+  /** Runs a login with the typed code. @throws AnswerError STOPPED when the field shows the refusal. */
   readonly withProof: <T>(logIn: (proof: Proof) => Promise<T>) => Promise<T>;
 }
 
-/** @param userId as it is typed. Another account may need no code. */
+/**
+ * Manages a login form's code field.
+ * @param userId the typed user name. A change resets the field, because another account may need no code.
+ */
 export function useSecondProof(userId: string): SecondProof {
   const [demand, setDemand] = useState<{ error: AnswerError; isRefusal: boolean } | null>(null);
   const [typed, setTyped] = useState('');
@@ -63,14 +70,14 @@ interface CodeProps {
   readonly text: string;
   readonly value: string;
   readonly onInput: (value: string) => void;
-  /** Only an app's code fits, so a phone shows its number pad. */
+  /** Whether only an authenticator app's code is accepted, so that a phone shows its number pad. */
   readonly isNumeric?: boolean;
   readonly input?: { current: HTMLInputElement | null };
-  /** The id of the text that describes it. */
+  /** The id of the element that describes the field. */
   readonly about?: string;
 }
 
-/** The code is sent as it is typed. The trackers ignore its spaces and dashes. */
+/** An input for a one-time code. The code is sent as typed: the trackers ignore spaces and dashes. */
 export function CodeField({ text, value, onInput, isNumeric = false, input, about }: CodeProps) {
   return (
     <label>

@@ -1,4 +1,4 @@
-// An invitation, a link or an app password, as text to copy and as a QR code.
+// Shows an invitation, a link or an app password, as text to copy and as a QR code.
 import { useRef } from 'preact/hooks';
 import { tell } from './notices.tsx';
 import { QrCode } from './qr-code.tsx';
@@ -7,7 +7,8 @@ const ROWS = { code: 4, address: 4, link: 3, password: 2 } as const;
 
 export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; label: string; text: string }) {
   const field = useRef<HTMLTextAreaElement>(null);
-  // Behind a proxy without TLS there is no clipboard API, so the text is selected for the user to copy.
+  // Copies the text. Behind a proxy without TLS there is no clipboard API, so the text is also selected for the user to
+  // copy.
   const copy = async () => {
     field.current!.select();
     await navigator.clipboard?.writeText(text);

@@ -6,7 +6,7 @@ export function useSubmit(work: () => Promise<unknown>): {
   readonly submit: (event: Event) => Promise<void>;
 } {
   const [isBusy, setIsBusy] = useState(false);
-  // The second click may come before the form is drawn again.
+  // A ref as well as state, because a second click may come before the form is rendered again.
   const turn = useRef(false);
   const submit = async (event: Event) => {
     event.preventDefault();

@@ -9,15 +9,21 @@ type CType = 'int' | 'long' | 'void *';
 export interface Libc {
   /** Declares a function. A variadic one, such as `fcntl` or `syscall`, is declared with the arguments that it is called with. */
   func(name: string, result: 'int' | 'long', parameters: readonly CType[]): (...values: unknown[]) => number;
-  /** Of this thread's last call. */
+  /** Returns the errno of this thread's last call. */
   errno(): number;
-  /** For a pointer inside a structure. The buffer must stay referenced until the call has returned. */
+  /**
+   * Returns a buffer's address, for a pointer inside a structure. The buffer must stay referenced until the call has
+   * returned.
+   */
   addressOf(buffer: Buffer): bigint;
 }
 
 let loaded: Libc | null | undefined;
 
-/** @returns null on other systems, and where Koffi's addon is not installed or cannot be loaded. */
+/**
+ * Loads the C library once.
+ * @returns null except on Linux, and where Koffi's addon is not installed or cannot be loaded.
+ */
 export function loadLibc(): Libc | null {
   if (loaded === undefined) loaded = process.platform === 'linux' ? orNull(load) : null;
   return loaded;
@@ -43,7 +49,7 @@ export function exitAfterStop(code: number): never {
 
 function load(): Libc {
   const ffi = loadFfi();
-  // musl answers to this name too.
+  // musl accepts this name too.
   const library = ffi.load('libc.so.6');
   return {
     func: (name, result, parameters) => library.func(name, result, [...parameters]),

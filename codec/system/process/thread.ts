@@ -5,6 +5,7 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { IS_SINGLE, readOwnFile } from '../base/own-files.ts';
 
 /**
+ * Starts a worker thread.
  * @param name a `*-worker.ts` file, without its extension.
  * @param beside the `import.meta.url` of a module in the same directory.
  */

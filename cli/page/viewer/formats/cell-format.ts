@@ -8,16 +8,22 @@ export const DAYS_TO_1904 = 1_462;
 /** Excel's own limit for a code. It also bounds the text that a code copies for each cell. */
 const LENGTH_MAX = 255;
 
-/** Spreadsheets keep 15 digits, so that 0.1 + 0.2 is 0.3. numfmt's General would shorten a barcode to 4.8929E+12. */
+/**
+ * The General format. Spreadsheets keep 15 digits, so that 0.1 + 0.2 is 0.3. numfmt's General would shorten a barcode
+ * to 4.8929E+12.
+ */
 export const GENERAL: CellFormat = (value) =>
   String(typeof value === 'string' || Number.isSafeInteger(value) ? value : Number(value.toPrecision(15)));
 
-/** The built-in short date follows the reader's system. ISO 8601 is misread nowhere. */
+/**
+ * Returns a built-in format's code. The short date, which follows the reader's system in Excel, becomes the unambiguous
+ * ISO 8601.
+ */
 export function builtInCodeOf(id: number): string {
   return (getFormatFromId(id) || 'General').replace('m/d/yyyy', 'yyyy-mm-dd');
 }
 
-/** @returns null if the code cannot be read. */
+/** Compiles a number format code. @returns null if it is invalid or too long. */
 export function cellFormatOf(written: string, is1904: boolean): CellFormat | null {
   if (/^(\[\$-\w+\])?(general|@|)$/i.test(written)) return GENERAL;
   if (written.length > LENGTH_MAX || !isValidFormat(written)) return null;

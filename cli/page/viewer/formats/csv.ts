@@ -4,7 +4,7 @@
 const DELIMITERS = ['\t', ';', ',', '|'];
 const SAMPLE_CHARACTERS = 64 * 1024;
 
-/** @param isCut the text may end within a row, which is then left out. */
+/** Parses CSV, detecting the delimiter. @param isCut the text may end within a row, which is then left out. */
 export function parseCsv(text: string, isCut: boolean): string[][] {
   // Excel's own way to name the delimiter.
   const named = /^"?sep=(.)"?(?:\r\n?|\n)/i.exec(text);
@@ -17,7 +17,10 @@ export function parseCsv(text: string, isCut: boolean): string[][] {
   return rows;
 }
 
-/** The one with which most quotes enclose a value, and then most rows have one width. So titles and notes around the table do no harm. */
+/**
+ * Guesses the delimiter: that with the fewest stray quotes, and then the most rows of equal width. So titles and notes
+ * around the table do no harm.
+ */
 function delimiterOf(sample: string, isCut: boolean): string {
   // One column of numbers with decimal commas, below its heading.
   const [heading = '', ...lines] = sample.split(/[\r\n]+/);
@@ -33,7 +36,7 @@ function delimiterOf(sample: string, isCut: boolean): string {
   return splitting.sort((a, b) => a.quotesLeft - b.quotesLeft || b.rowCount - a.rowCount)[0]?.delimiter ?? ',';
 }
 
-/** `quotesLeft` counts the quotes in values that no quotes enclose. */
+/** Splits text into rows. `quotesLeft` counts the stray quotes in unquoted values. */
 function rowsOf(text: string, delimiter: string, isCut: boolean): { rows: string[][]; quotesLeft: number } {
   const rows: string[][] = [];
   let quotesLeft = 0;
@@ -67,7 +70,7 @@ function rowsOf(text: string, delimiter: string, isCut: boolean): { rows: string
   return { rows, quotesLeft };
 }
 
-/** @returns -1 if there is none. */
+/** Returns the index of a value's closing quote, or -1. */
 function closingQuoteOf(text: string, opening: number): number {
   let at = text.indexOf('"', opening + 1);
   while (at >= 0 && text[at + 1] === '"') at = text.indexOf('"', at + 2);

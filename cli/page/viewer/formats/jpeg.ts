@@ -1,4 +1,4 @@
-// Tells whether a JPEG file is truncated. A browser shows such a file in part, and reports no error. Markers: ITU-T T.81, annex B.
+// Detects a truncated JPEG file, which a browser shows in part without an error. Markers: ITU-T T.81, annex B.
 
 const START_OF_IMAGE = 0xd8;
 const END_OF_IMAGE = 0xd9;
@@ -12,13 +12,19 @@ const BETWEEN_SCANS = [HUFFMAN_TABLES, START_OF_SCAN, RESTART_INTERVAL];
 /** An interrupted copy may be filled with zeros, which are valid codes. */
 const FILLER_BYTES_MIN = 1_024;
 
-/** `unmarked`: only the end marker is missing, as some cameras write it. `unsure`: the end of the last scan may be missing too. */
+/**
+ * How a JPEG file ends. `unmarked`: only the end marker is missing, as some cameras write it. `unsure`: the end of the
+ * last scan may be missing too.
+ */
 export type JpegEnd = 'whole' | 'unmarked' | 'unsure' | 'truncated';
 
-/** Follows the segments, so that neither an embedded thumbnail's end nor data after the picture misleads it. */
+/**
+ * Classifies a JPEG file's end. It follows the segments, so that neither an embedded thumbnail's end nor trailing data
+ * misleads it.
+ */
 export function jpegEndOf(bytes: Uint8Array): JpegEnd {
   if (bytes[0] !== 0xff || bytes[1] !== START_OF_IMAGE) return 'whole';
-  /** The last of each kind. */
+  /** The last segment of each marker. */
   const segments = new Map<number, Uint8Array>();
   const tables = new Map<number, Uint8Array>();
   let scanAt = 0;
@@ -50,7 +56,9 @@ export function jpegEndOf(bytes: Uint8Array): JpegEnd {
   return bytes.subarray(-FILLER_BYTES_MIN).some(Boolean) ? 'unmarked' : 'unsure';
 }
 
-/** Each:   class and id | the number of codes of each length (16) | their symbols */
+/**
+ * Reads a segment's Huffman tables. Each is: class and id | the number of codes of each length (16) | their symbols.
+ */
 function readTables(segment: Uint8Array, tables: Map<number, Uint8Array>): void {
   for (let at = 0; at < segment.length; at += segment.subarray(at + 1, at + 17).reduce((sum, count) => sum + count, 17))
     tables.set(segment[at]!, segment.subarray(at + 1));
@@ -64,7 +72,10 @@ interface Headers {
   readonly interval: number;
 }
 
-/** Reads the codes of a sequential scan of all components, and computes no pixel (annex F.2.2). */
+/**
+ * Reports whether a sequential scan of all components has every block. It reads the codes without computing pixels
+ * (annex F.2.2).
+ */
 function hasEveryBlock(bits: ScanBits, { frame, scan, tables, interval }: Headers): boolean {
   const components = Array.from({ length: scan[0]! }, (_, at) => {
     const sampling = scan[0] === 1 ? 0x11 : frame[7 + 3 * at]!;
@@ -111,7 +122,7 @@ class ScanBits {
     this.#bitsLeft = 0;
   }
 
-  /** Skips restart markers, and the zero after each 0xff. */
+  /** Returns the next bit, skipping restart markers and the zero after each 0xff. */
   #next(): number {
     if (this.#bitsLeft === 0) {
       const bytes = this.#bytes;
@@ -151,7 +162,7 @@ export function mayEndInScan(tail: Uint8Array): boolean {
   return markers.every((marker) => isInScan(marker) || BETWEEN_SCANS.includes(marker));
 }
 
-/** A stuffed zero, a fill byte, or a restart marker. */
+/** Reports whether this byte may follow 0xff inside a scan: a stuffed zero, a fill byte, or a restart marker. */
 function isInScan(marker: number): boolean {
   return marker === 0 || marker === 0xff || (marker >= 0xd0 && marker <= 0xd7);
 }

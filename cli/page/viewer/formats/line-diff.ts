@@ -1,6 +1,9 @@
 // Compares two texts line by line, by their longest common subsequence.
 
-/** The table's size. Longer texts are split at a common line. Without one, all that is between their common ends counts as changed. */
+/**
+ * The size limit of the LCS table. Longer texts are split at a common line. Without one, all between their common
+ * prefix and suffix counts as changed.
+ */
 const CELLS_MAX = 4_000_000;
 
 /** For each text, the indexes of the lines that the other one lacks. */
@@ -36,7 +39,10 @@ export function changedLines(a: readonly string[], b: readonly string[]): [Set<n
   return changed;
 }
 
-/** The indexes of the middle one of the lines that each text has exactly once, as in a patience diff. */
+/**
+ * Returns a split point: the indexes of the middle line among those that each text has exactly once, as in Bram Cohen's
+ * diff algorithm.
+ */
 function anchorOf(a: readonly string[], b: readonly string[]): [number, number] | null {
   const inB = uniqueLinesOf(b);
   const common = [...uniqueLinesOf(a)].filter(([line]) => inB.has(line));

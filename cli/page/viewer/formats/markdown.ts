@@ -8,9 +8,9 @@ export interface MarkdownElement {
   readonly children: (MarkdownElement | string)[];
 }
 
-/** A reference repeats its address wherever it is used. */
+/** The longest URL. A Markdown reference repeats its URL wherever it is used. */
 const ADDRESS_LENGTH_MAX = 2_048;
-/** Emphasis can be nested without end, and drawing is recursive. */
+/** The deepest nesting. Emphasis can be nested without end, and rendering is recursive. */
 const DEPTH_MAX = 64;
 /** Settings for a site's generator, which would otherwise become a heading. */
 const FRONT_MATTER = /^---\r?\n(\w[\w-]*:.*?)\r?\n---(?:\r?\n|$)/s;

@@ -14,7 +14,7 @@ export interface Relation {
   readonly path: string;
 }
 
-/** Elements are named without their prefix. */
+/** SAX callbacks. Elements are named without their namespace prefix. */
 interface Visitor {
   /** The element whose text is left out, at any depth. */
   readonly muted?: string;
@@ -25,7 +25,7 @@ interface Visitor {
 
 export class OfficePackage {
   readonly #parts: Parts;
-  /** By their lower case: part names ignore case. */
+  /** The parts' paths by their lower case, since part names ignore case. */
   readonly #paths: ReadonlyMap<string, string>;
 
   constructor(parts: Parts) {
@@ -33,7 +33,11 @@ export class OfficePackage {
     this.#paths = new Map([...parts.keys()].map((path) => [path.toLowerCase(), path]));
   }
 
-  /** @param usual its path in a file that does not name it. @throws OfficeRefusal */
+  /**
+   * Returns the path of the main part.
+   * @param usual the fallback for a file that does not name it.
+   * @throws OfficeRefusal
+   */
   mainPath(usual: string): string {
     const path = pathOfType(this.relationsOf(''), 'officeDocument') ?? usual;
     const bytes = this.#parts.get(path);
@@ -41,7 +45,7 @@ export class OfficePackage {
     return path;
   }
 
-  /** Those whose target is in the file. */
+  /** Returns a part's relationships whose targets are in the file. */
   relationsOf(from: string): Relation[] {
     const relations: Relation[] = [];
     this.walk(this.#paths.get(from.replace(/[^/]*$/, '_rels/$&.rels').toLowerCase()), {
@@ -54,7 +58,10 @@ export class OfficePackage {
     return relations;
   }
 
-  /** @throws OfficeRefusal for a part that was not counted as XML, or that could define entities. */
+  /**
+   * Decodes an XML part.
+   * @throws OfficeRefusal for a part that was not counted as XML, or that could define entities.
+   */
   xmlOf(path: string): string {
     const bytes = this.#parts.get(path)!;
     if (bytes.length > 0 && !isXml(bytes)) throw new OfficeRefusal('damaged');
@@ -66,7 +73,7 @@ export class OfficePackage {
     return xml;
   }
 
-  /** An absent part has no elements. @throws OfficeRefusal */
+  /** Parses a part with a visitor. An absent part has no elements. @throws OfficeRefusal */
   walk(path: string | undefined, visitor: Visitor): void {
     const source = path && this.xmlOf(path);
     if (!source) return;

@@ -1,7 +1,7 @@
 // Unpacks an office file within limits, and packs it again without compression. Sizes are counted while inflating, and never taken from a
 // header. docx-preview gets only the new archive, so it cannot find anything in it that was not counted. Layouts: PKWARE's APPNOTE 4.3.
 
-/** By their names in the archive. */
+/** An office file's unpacked parts, by their names in the archive. */
 export type Parts = Map<string, Uint8Array>;
 
 export interface OfficeFile {
@@ -19,10 +19,10 @@ export const REFUSALS = {
   cells: 'This workbook is too large to show: it spans too many cells',
 } as const;
 
-/** What the frame that shows an `OfficeFile` tells the page. */
+/** The messages from the frame that shows an `OfficeFile` to the page. */
 export type FrameAnswer = 'ready' | 'shown' | 'failed' | 'escape' | keyof typeof REFUSALS;
 
-/** Its message is a sentence for the reader. */
+/** The error for an office file that cannot be previewed. Its message is shown to the user. */
 export class OfficeRefusal extends Error {
   readonly reason: keyof typeof REFUSALS;
 
@@ -34,16 +34,18 @@ export class OfficeRefusal extends Error {
 
 const MIB = 2 ** 20;
 const UNPACKED_BYTES_MAX = 128 * MIB;
-/** A document's XML is drawn whole, at about 20 KiB a page. A workbook's is only read. */
+/** The limits on XML. A document's is rendered whole, at about 20 KiB a page; a workbook's is only parsed. */
 const XML_BYTES_MAX = { docx: 12 * MIB, xlsx: 48 * MIB };
 const PARTS_MAX = 5_000;
 /** A browser inflates all that it is given at once, to up to 1,032 times the size. */
 const INFLATE_STEP_BYTES = 8 * 1024;
 
 const SIGNATURES = { local: 0x04034b50, central: 0x02014b50, end: 0x06054b50, locator64: 0x07064b50 };
-/** Of Microsoft's older container, which also holds every file that has a password. */
+/** The signature of Microsoft's older container, which also holds every file that has a password. */
 const COMPOUND_FILE = 0xe011cfd0;
-/** The first bytes that XML can have: `<`, white space, or a byte order mark. A part's name says nothing about its use. */
+/**
+ * The first bytes that XML can have: `<`, white space, or a byte order mark. A part's name does not determine its use.
+ */
 const XML_STARTS = [0x3c, 0x20, 0x09, 0x0a, 0x0d, 0xef, 0xff, 0xfe];
 
 interface PackedPart {
@@ -52,7 +54,7 @@ interface PackedPart {
   readonly isDeflated: boolean;
 }
 
-/** @throws OfficeRefusal */
+/** Unpacks an office file within the size limits. @throws OfficeRefusal */
 export async function unpackOffice(file: Uint8Array, kind: OfficeFile['kind']): Promise<Parts> {
   if (typeof DecompressionStream === 'undefined') throw new OfficeRefusal('browser');
   const signature = file.length < 4 ? SIGNATURES.local : viewOf(file).getUint32(0, true);
@@ -78,7 +80,7 @@ export async function unpackOffice(file: Uint8Array, kind: OfficeFile['kind']): 
   return parts;
 }
 
-/** JPEG also begins with 0xff. */
+/** Reports whether the bytes may be XML. JPEG, which also begins with 0xff, is excluded. */
 export function isXml(bytes: Uint8Array): boolean {
   return XML_STARTS.includes(bytes[0]!) && bytes[1] !== 0xd8;
 }
@@ -131,7 +133,7 @@ async function* inflated(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Without dates and checksums, which docx-preview does not read. */
+/** Packs parts as an uncompressed ZIP, without the dates and checksums that docx-preview does not read. */
 export function storedZipOf(parts: Parts): Uint8Array {
   const [locals, centrals]: [Uint8Array[], Uint8Array[]] = [[], []];
   let offset = 0;
@@ -148,7 +150,7 @@ export function storedZipOf(parts: Parts): Uint8Array {
   return joined([...locals, ...centrals, end]);
 }
 
-/** @param fields numbers of four bytes, by their offset. */
+/** Builds a ZIP record. @param fields 32-bit values, by offset. */
 function recordOf(length: number, fields: Readonly<Record<number, number>>): Uint8Array {
   const record = new Uint8Array(length);
   for (const [at, value] of Object.entries(fields)) viewOf(record).setUint32(Number(at), value, true);

@@ -4,12 +4,12 @@ import { plural } from '../../../render/numbers.ts';
 export class Omissions {
   readonly #counts = new Map<string, number>();
 
-  /** @param noun one whose plural ends in an added s. */
+  /** Counts omitted objects. @param noun must form its plural with an added s. */
   add(noun: string, count = 1): void {
     if (count > 0) this.#counts.set(noun, (this.#counts.get(noun) ?? 0) + count);
   }
 
-  /** None if nothing is left out. */
+  /** The "Not shown" sentence; empty if nothing is left out. */
   get sentences(): string[] {
     const all = [...this.#counts].map(([noun, count]) => plural(count, noun));
     return all.length > 0 ? [`Not shown: ${all.join(', ')}.`] : [];

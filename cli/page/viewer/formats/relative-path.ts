@@ -1,6 +1,6 @@
 // Resolves a relative URL against a file's path.
 
-/** @returns a path below the same root, without `.` or `..`; null for an absolute URL, and for one that leaves the root. */
+/** Returns the URL's path below the same root, without `.` or `..`; null if the URL is absolute or leaves the root. */
 export function resolveRelative(from: string, url: string): string | null {
   const path = decoded(url.replace(/[?#].*/s, ''));
   if (/^([/\\]|[a-z][a-z\d+.-]*:|$)/i.test(path)) return null;
@@ -13,7 +13,7 @@ export function resolveRelative(from: string, url: string): string | null {
   return names.join('/');
 }
 
-/** People also write a per cent sign as it is. */
+/** Percent-decodes text. Invalid text is returned unchanged, since people also write a literal per cent sign. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -1,4 +1,4 @@
-// Rows of text as a table, for CSV and for a workbook's sheets. It is drawn a part at a time, whatever its size.
+// Rows of text as a table, for CSV and for a workbook's sheets. It is rendered incrementally, whatever its size.
 import { useMemo, useState } from 'preact/hooks';
 import { Scroller } from './scroller.tsx';
 

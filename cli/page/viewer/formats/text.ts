@@ -44,13 +44,20 @@ const GUESSES: readonly (readonly [encoding: string, typical: RegExp, shareMin: 
 ];
 const GUESSED_BYTES = 64 * 1024;
 
-/** Tabs, line ends, form feeds, backspaces and a terminal's escapes occur in text. */
+/**
+ * Matches control characters other than those that occur in text: tabs, line ends, form feeds, backspaces and escapes.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is counted
 const CONTROL = /[\x01-\x06\x0e-\x19\x1c-\x1f]/g;
 /** Compressed data has twice this share of such characters. */
 const CONTROL_SHARE_MAX = 0.04;
 
-/** @param isCut the bytes may end within a character. @param chosen the reader's choice of encoding. @returns null if they are not text. */
+/**
+ * Decodes bytes, detecting the encoding.
+ * @param isCut the bytes may end within a character.
+ * @param chosen the reader's choice of encoding.
+ * @returns null if the bytes are not text.
+ */
 export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): DecodedText | null {
   const decode = (encoding: string): DecodedText => ({
     encoding,
@@ -87,7 +94,10 @@ export function markedEncodingOf([first, second, third]: Uint8Array): string | n
   return first === 0xef && second === 0xbb && third === 0xbf ? 'utf-8' : null;
 }
 
-/** In any script, UTF-16 has spaces, digits or line ends, whose zero bytes are all on one side. */
+/**
+ * Detects UTF-16 without a byte order mark. In any script it has spaces, digits or line ends, whose zero bytes are all
+ * on one side.
+ */
 function wideEncodingOf(bytes: Uint8Array): string | null {
   let even = 0;
   let odd = 0;

@@ -1,4 +1,4 @@
-// Tells whether a TIFF file has several pages, as scans often do. Browsers and the server's converter show only the first.
+// Detects a TIFF file with several pages, as scans often have. Browsers and the server's converter show only the first.
 //
 //   file:       "II" or "MM" | 42, or 43 for BigTIFF | offset of the first directory
 //   directory:  number of entries | entries | offset of the next directory, or 0

@@ -6,12 +6,12 @@ import { type Attributes, isTrue, OfficePackage, pathOfType } from './office-pac
 import { OfficeRefusal, type Parts } from './office-zip.ts';
 import { Omissions } from './omissions.ts';
 
-/** Of the rectangles up to each sheet's last value. */
+/** The most cells in a workbook, counting the rectangle up to each sheet's last value. */
 const CELLS_MAX = 30_000_000;
 /** An empty row costs as much as a few cells. */
 const ROW_CELLS_MIN = 8;
 const DAYS_TO_1970 = 25_569;
-/** By their elements in a sheet, its drawing or its comments. */
+/** The nouns for objects that are not shown, by their element in a sheet, its drawing or its comments. */
 const OBJECTS = new Map(
   Object.entries({
     chart: 'chart',
@@ -49,7 +49,7 @@ interface Book {
   cellsLeft: number;
 }
 
-/** Each text is null if its element is absent. */
+/** A cell's value, inline text and formula. Each is null if its element is absent. */
 interface Cell {
   readonly attributes: Attributes;
   v: string | null;
@@ -57,13 +57,13 @@ interface Cell {
   f: string | null;
 }
 
-/** @returns at least one sheet. @throws OfficeRefusal */
+/** Reads a workbook's visible sheets. @returns at least one sheet. @throws OfficeRefusal */
 export function readWorkbook(parts: Parts): Sheet[] {
   const file = new OfficePackage(parts);
   const main = file.mainPath('xl/workbook.xml');
   const relations = file.relationsOf(main);
   const paths = new Map(relations.map(({ id, path }) => [id, path]));
-  /** By path, so that no part is read twice. */
+  /** The sheets' names by path, so that no part is read twice. */
   const names = new Map<string, string>();
   let is1904 = false;
   let needsRecalculation = false;
@@ -186,7 +186,11 @@ function readSheet(book: Book, path: string): Omit<Sheet, 'name'> {
   };
 }
 
-/** Merged cells show only their first value. @param area of the sheet. @returns how many values were removed. */
+/**
+ * Removes the values that merged cells hide: all but the first of each range.
+ * @param area the sheet's cell count.
+ * @returns how many were removed.
+ */
 function clearCovered(
   rows: readonly ((string | undefined)[] | undefined)[],
   ranges: readonly string[],
@@ -213,7 +217,7 @@ function clearCovered(
   return count;
 }
 
-/** Counted from 0. A row or a cell without an address follows the one before it. */
+/** Parses a cell address to a 0-based position. A missing row or column defaults to the given value. */
 function positionOf(address: string | undefined, row: number, column: number): [row: number, column: number] {
   const [, letters, digits] = /^\$?([A-Z]*)\$?(\d*)$/.exec(address?.toUpperCase() ?? '') ?? [];
   if (letters === undefined) throw new OfficeRefusal('damaged');
@@ -249,7 +253,7 @@ function textOf(
   return Number.isFinite(number) ? format(number) : stored;
 }
 
-/** Of an ISO 8601 date, time, or both. A sheet has no time zones. */
+/** Converts an ISO 8601 date, time, or both to a serial number. A sheet has no time zones. */
 function serialOf(iso: string, is1904: boolean): number {
   const day = /^\d{4}-\d\d-\d\d/.exec(iso)?.[0];
   const time = /\d\d:[\d:.]+/.exec(iso)?.[0] ?? (day && '00:00');

@@ -27,7 +27,10 @@ export class TextCheck {
     }
   }
 
-  /** Removes the tags. @param rendered must be in the page, so that styles apply. */
+  /**
+   * Finds the texts that were not rendered or are hidden, and removes the tags.
+   * @param rendered must be in the page, so that styles apply.
+   */
   compare(rendered: Element): Comparison {
     const nodes = new Map<number, Text>();
     const walker = document.createTreeWalker(rendered, NodeFilter.SHOW_TEXT);

@@ -1,7 +1,7 @@
 // Writes into each run the formatting that changes how its text is read, where docx-preview would lose it.
 import { all, attributeOf, childAt, type Found, isOn, make, type Styles, styleChainOf, valueAt } from './docx-xml.ts';
 
-/** Of 255. Black text is hard to read on a darker fill. */
+/** The luma, out of 255, up to which a fill is too dark for black text. */
 const DARK_LUMA_MAX = 80;
 
 export function resolveEmphasis(root: Element, styles: Styles): void {
@@ -20,16 +20,20 @@ export function resolveEmphasis(root: Element, styles: Styles): void {
   }
 }
 
-/** @param owners a run, and then its styles. @param fill what is behind its paragraph. */
+/**
+ * Returns the run properties that docx-preview would lose.
+ * @param owners a run, and then its styles.
+ * @param fill the colour behind its paragraph.
+ */
 function lostPropertiesOf(owners: readonly Element[], fill: string | undefined): Element[] {
   const inherited = (name: string): Found => owners.map((one) => childAt(one, 'rPr', name)).find(Boolean);
   const lost: Element[] = [];
   // The library ignores a style's superscript, which turns 10⁶ into 106.
   const position = valueAt(inherited('vertAlign'));
   if (position === 'superscript' || position === 'subscript') lost.push(make('vertAlign', [], { val: position }));
-  // It draws only the last line that is named, so even "no underline" removes a strikethrough.
+  // The library renders only the last decoration, so even "no underline" removes a strikethrough.
   if (isOn(inherited('strike')) || isOn(inherited('dstrike'))) lost.push(make('strike'));
-  // It takes the automatic colour for black on any fill.
+  // The library treats the automatic colour as black on any fill.
   const isAutomatic = (valueAt(inherited('color')) ?? 'auto') === 'auto' && !inherited('highlight');
   const behind = fillOf(inherited('shd')) ?? fill;
   if (isAutomatic && behind && lumaOf(behind) <= DARK_LUMA_MAX) lost.push(make('color', [], { val: 'FFFFFF' }));

@@ -122,7 +122,7 @@ function labelOf({ levels, counters, starts }: List, depth: number, omissions: O
   return label.slice(0, LABEL_LENGTH_MAX) + gap;
 }
 
-/** In digits if the format is unknown. */
+/** Formats a list number, in digits if the format is unknown. */
 export function numeralOf(number: number, format: string, omissions: Omissions): string {
   if (format === 'none' || format === 'bullet') return '';
   if (format === 'decimalZero') return String(number).padStart(2, '0');

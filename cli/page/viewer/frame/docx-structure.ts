@@ -15,10 +15,13 @@ import {
   valueAt,
 } from './docx-xml.ts';
 
-/** A link could lead the frame elsewhere, or be `javascript:`, so only its text stays. */
+/**
+ * The elements that are replaced by their content. A hyperlink could navigate the frame, or be `javascript:`, so only
+ * its text stays.
+ */
 const WRAPPERS = 'sdt, sdtContent, fldSimple, customXml, smartTag, dir, bdo, hyperlink';
 
-/** Word stores newer features twice. */
+/** Keeps one form of each newer feature, which Word stores twice: the fallback, unless it is empty. */
 export function chooseAlternatives(root: Element): void {
   for (const both of all(root, 'AlternateContent')) {
     const fallback = childAt(both, 'Fallback');
@@ -69,7 +72,9 @@ export function simplifyStructure(root: Element, omissions: Omissions): void {
     replaceObject(object, omissions);
 }
 
-/** docx-preview fails without these optional properties, and joins the arguments in brackets, which turns (1,2) into (12). */
+/**
+ * Adds the optional properties without which docx-preview fails, and the separators without which (1,2) becomes (12).
+ */
 function completeEquations(root: Element): void {
   for (const element of all(root, 'd, bar, groupChr')) {
     const name = `${element.localName}Pr`;
@@ -77,7 +82,7 @@ function completeEquations(root: Element): void {
     const separator = (valueAt(element, name, 'sepChr') ?? '|').slice(0, 1);
     for (const argument of all(element, ':scope > e').slice(1)) argument.before(make('r', [makeText(separator)]));
   }
-  // It draws every fraction with a bar, which turns "5 choose 2" into five halves.
+  // The library renders every fraction with a bar, which turns "5 choose 2" into five halves.
   for (const stack of all(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
     stack.replaceWith(
       make(

@@ -16,7 +16,7 @@ import {
 
 /** Where Word stores the characters of a symbol font. */
 export const PRIVATE_SYMBOLS = /[\uf020-\uf0ff]/g;
-/** These print nothing by design. */
+/** The fields that print nothing by design. */
 const SILENT_FIELD = /^(XE|TC|TA|RD|SET|ASK|NEXT|PRIVATE|ADDIN|ADVANCE|FORM\w+|)$/i;
 
 interface Field {
@@ -57,7 +57,9 @@ export function fontOf(owner: Found): string | undefined {
   return attributeOf(fonts, 'ascii') ?? attributeOf(fonts, 'hAnsi');
 }
 
-/** In the font Symbol, "5 mg" reads as "5 μγ". Phones lack such fonts. */
+/**
+ * Converts text in a symbol font to Unicode, since phones lack such fonts. In the font Symbol, "5 mg" reads as "5 μγ".
+ */
 export function decodeSymbols(text: string, font = ''): string {
   return text.replaceAll(
     /[!-\xff\uf020-\uf0ff]/g,
@@ -65,7 +67,10 @@ export function decodeSymbols(text: string, font = ''): string {
   );
 }
 
-/** A complex field is `begin`, its code, `separate`, its stored result, `end` (ECMA-376 part 1, §17.16.18). */
+/**
+ * Replaces fields by their stored results or a placeholder. A complex field is `begin`, its code, `separate`, its
+ * stored result, `end` (ECMA-376 part 1, §17.16.18).
+ */
 function spellOutFields(root: Element, omissions: Omissions): void {
   const placeholderOf = (code = ''): Element => {
     const name = code.trim().split(/\s/, 1)[0]!;
@@ -104,6 +109,6 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     const chosen = all(list, 'listEntry')[Number(valueAt(list, 'result') ?? valueAt(list, 'default') ?? 0)];
     list.closest('fldChar')!.before(makeText(valueAt(chosen) ?? ''));
   }
-  // docx-preview drops the whole run of each.
+  // docx-preview drops every run that contains one of these.
   for (const element of all(root, 'fldChar, instrText')) element.remove();
 }

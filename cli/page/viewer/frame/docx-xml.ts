@@ -1,12 +1,12 @@
-// Reads and makes the elements of WordprocessingML. Like docx-preview, it goes by local names.
+// Reads and creates WordprocessingML elements. Like docx-preview, it matches elements by local name.
 import { isTrue } from '../formats/office-package.ts';
 
 const WORD = 'http://schemas.openxmlformats.org/wordprocessingml/2006/main';
-/** Styles can be based on each other in a circle. */
+/** The longest chain of base styles that is followed, because styles can form a cycle. */
 const STYLE_DEPTH_MAX = 16;
 
 export type Found = Element | null | undefined;
-/** By id. */
+/** A document's styles, by id. */
 export type Styles = ReadonlyMap<string | undefined, Element>;
 
 export function all(root: Found, selector: string): Element[] {
@@ -30,7 +30,7 @@ export function valueAt(parent: Found, ...path: readonly string[]): string | und
   return attributeOf(childAt(parent, ...path), 'val');
 }
 
-/** A property without a value is on. */
+/** Reports whether a boolean property is on. A property without a value is on. */
 export function isOn(property: Found): boolean {
   return !!property && isTrue(valueAt(property) ?? '1');
 }
@@ -39,7 +39,7 @@ export function byAttribute(elements: readonly Element[], name: string): Map<str
   return new Map(elements.map((element) => [attributeOf(element, name) ?? '', element]));
 }
 
-/** A style, and then those that it is based on. */
+/** Returns a style, followed by the styles that it is based on. */
 export function styleChainOf(styles: Styles, id: string | undefined): Element[] {
   const chain: Element[] = [];
   for (

@@ -11,27 +11,34 @@ import { appendNotes, chooseAlternatives, simplifyStructure } from './docx-struc
 import { spellOutText } from './docx-text.ts';
 import { all, attributeOf, byAttribute, childAt, type Found, isOn, make } from './docx-xml.ts';
 
-/** An "alternative chunk" is HTML that the file brings along. A mostly empty page would look like the document's end. */
+/**
+ * Options for docx-preview. An "alternative chunk" is HTML embedded in the file, so it is not rendered. Page heights
+ * are ignored, because a mostly empty page would look like the document's end.
+ */
 const OPTIONS = { useBase64URL: true, renderAltChunks: false, renderChanges: true, ignoreHeight: true };
 const STRICT_RELATIONS = 'http://purl.oclc.org/ooxml/officeDocument/relationships';
 const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
 const CHANGES =
   'This document has tracked changes that are not yet accepted: insertions are underlined, and deletions struck through.';
 
-/** @returns sentences for the reader, and the text that is missing. @throws OfficeRefusal */
+/**
+ * Renders the document into the frame.
+ * @returns remarks for the reader, and the text that was not rendered.
+ * @throws OfficeRefusal
+ */
 export async function showDocument(parts: Parts): Promise<{ remarks: string[]; missing: readonly string[] }> {
   const omissions = new Omissions();
   const check = new TextCheck();
   const { hasChanges } = normalise(parts, check, omissions);
   const parsed = await parseAsync(storedZipOf(parts), OPTIONS);
-  // For a picture that is not in the file, the library would name the address "null".
+  // For a picture that is not in the file, the library would use the URL "null".
   for (const method of ['loadDocumentImage', 'loadNumberingImage']) {
     const load = parsed[method].bind(parsed);
     parsed[method] = async (...args: unknown[]) => (await load(...args)) ?? 'data:,';
   }
   const main = document.createElement('main');
   main.append(...(await renderDocument(parsed, OPTIONS)));
-  // The library may have found a part that was not normalised.
+  // Disables hyperlinks, because the library may have rendered a part that was not normalised.
   for (const link of all(main, 'a')) link.removeAttribute('href');
   await Promise.all(all(main, 'img, image').map((picture) => checkPicture(picture, omissions)));
   document.body.append(main);
@@ -41,7 +48,7 @@ export async function showDocument(parts: Parts): Promise<{ remarks: string[]; m
   return { remarks: [...(hasChanges ? [CHANGES] : []), ...omissions.sentences, ...margins], missing };
 }
 
-/** Replaces the parts that have text. */
+/** Replaces each part that contains text with its normalised XML. */
 function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasChanges: boolean } {
   const file = new OfficePackage(parts);
   const write = (path: string, xml: string) => parts.set(path, new TextEncoder().encode(xml));
@@ -84,7 +91,10 @@ function parse(file: OfficePackage, path: string): Element {
   return xml.documentElement;
 }
 
-/** A title page without a header or footer of its own has the previous section's, or none. docx-preview would give it the other pages'. */
+/**
+ * Gives each title page without a header or footer of its own the previous section's, or none. docx-preview would use
+ * that of the other pages.
+ */
 function completeTitlePages(body: Element): void {
   for (const name of ['headerReference', 'footerReference']) {
     let id = 'none';
@@ -96,7 +106,10 @@ function completeTitlePages(body: Element): void {
   }
 }
 
-/** A file keeps the headers and footers for first and even pages while they are switched off. */
+/**
+ * Returns the ids of the headers and footers that are printed. A file keeps those for first and even pages even while
+ * they are switched off.
+ */
 function printedMarginIdsOf(body: Element, settings: Found): Set<string | undefined> {
   const printed = all(body, 'headerReference, footerReference').filter((reference) => {
     const type = attributeOf(reference, 'type');
@@ -106,7 +119,10 @@ function printedMarginIdsOf(body: Element, settings: Found): Set<string | undefi
   return new Set(printed.map((reference) => attributeOf(reference, 'id')));
 }
 
-/** Outside the document, a browser reads only a picture's header. */
+/**
+ * Replaces a picture that is unreadable or too large with a placeholder. Outside the document, a browser reads only a
+ * picture's header.
+ */
 async function checkPicture(picture: Element, omissions: Omissions): Promise<void> {
   const image = new Image();
   const src = picture.getAttribute('src') ?? picture.getAttribute('href') ?? 'data:,';
