@@ -1,4 +1,4 @@
-// The options of `mt server start`: those that were typed, over those that are stored.
+// The options of `mt server start`. Typed options override stored options.
 
 import { parseListen } from '../../codec/auth/tracker-info.ts';
 import { parseDomain } from '../../codec/control/acme.ts';
@@ -32,13 +32,16 @@ export const SERVER_OPTIONS = {
 } as const;
 
 const NAMES = Object.keys(SERVER_OPTIONS) as (keyof typeof SERVER_OPTIONS)[];
-/** The options that mean nothing without another. */
+/** For each option, those that mean nothing without it. */
 const DEPENDENTS: Readonly<Record<string, readonly string[]>> = {
   domain: ['agree-tos', 'email', 'acme-directory'],
   cert: ['key'],
 };
 
-/** @param flags as parsed. The gateway checks its own when it starts. @throws MtError INVALID_ARGUMENT */
+/**
+ * Validates and normalises the parsed flags. The gateway checks its own options when it starts.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function typedOptions(flags: Readonly<Record<string, unknown>>): ServerOptions {
   const entries = [...NAMES, 'socket' as const].flatMap((name): [string, string | true][] => {
     const value = Array.isArray(flags[name]) ? flags[name].join() : (flags[name] as string | boolean | undefined);
@@ -55,7 +58,11 @@ export function typedOptions(flags: Readonly<Record<string, unknown>>): ServerOp
   return Object.fromEntries(entries);
 }
 
-/** @param unset names of stored options to drop. @throws MtError INVALID_ARGUMENT */
+/**
+ * Merges typed options into the stored options.
+ * @param unset names of stored options to drop.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function mergeOptions(stored: ServerOptions, typed: ServerOptions, unset: readonly string[]): ServerOptions {
   const dropped = unset
     .flatMap((text) => text.split(','))
@@ -66,7 +73,7 @@ export function mergeOptions(stored: ServerOptions, typed: ServerOptions, unset:
       throw new MtError('INVALID_ARGUMENT', `--unset takes the name of an option, not "${printable(text)}"`, advice);
     });
   dropped.push(...oppositesOf(typed));
-  // The agreement was with one certificate authority.
+  // `--agree-tos` applies to one certificate authority, so it is dropped when the authority changes.
   const directory = dropped.includes('acme-directory')
     ? typed['acme-directory']
     : (typed['acme-directory'] ?? stored['acme-directory']);

@@ -1,4 +1,5 @@
-// The server's warning about its stored `--packages`. A fault there stops no start, since syncing does not need them.
+// The server's warning about its stored `--packages`. A problem there does not prevent a start, because syncing does
+// not need the packages.
 import { isNewerVersion } from '../../codec/http/packages.ts';
 import { PackageDirectory } from '../../codec/system/packages/package-directory.ts';
 import { VERSION } from '../client/version.ts';

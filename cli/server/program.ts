@@ -15,13 +15,13 @@ import { mtArguments } from './run-mt.ts';
 import { type ProgramName, type ProgramStatus, type ServerWarning, sentenceOf } from './status.ts';
 
 const BACKOFF = { minMs: 500, maxMs: 30_000 };
-/** After a run this long, the backoff begins again. */
+/** A run of this length resets the backoff. */
 const STEADY_MS = 60_000;
-/** A program gives up its own clean stop after 5 s. */
+/** How long a program may take to stop before it is killed. A program abandons its own clean stop after 5 s. */
 export const STOP_MS_MAX = 8_000;
-/** Another process has its port or data. */
+/** The errors that mean that another process has the program's port or data. */
 const BUSY: readonly ErrorCode[] = ['ADDRESS_IN_USE', 'DATA_DIR_LOCKED'];
-/** The failures that may end without a change to the server. */
+/** The failures that may clear without a change to the server. */
 const TRANSIENT: readonly ErrorCode[] = [
   ...BUSY,
   ...(['DISK_FULL', 'PATH_NOT_FOUND', 'PERMISSION', 'TIMEOUT', 'TRACKER_UNREACHABLE', 'NO_QUORUM'] as const),
@@ -30,11 +30,11 @@ const TRANSIENT: readonly ErrorCode[] = [
 interface Start {
   /** Until this `performance.now()`, a killed supervisor's program may still be stopping. */
   readonly busyUntilMs: number;
-  /** Whether this transient failure is retried although the program has not been ready yet. */
+  /** Decides whether a transient failure is retried although the program has never been ready. */
   readonly retries: (error: MtError) => boolean;
 }
 
-/** The same program, started by somebody else. */
+/** An instance of the program that the supervisor did not start. */
 export interface Adopted {
   readonly pid: number;
   readonly version: string;
@@ -46,21 +46,21 @@ export interface Adopted {
 
 export interface ProgramSpec<Name extends string = ProgramName> {
   readonly name: Name;
-  /** After `mt`. */
+  /** Returns the arguments after `mt`. */
   readonly words: () => string[];
   readonly env: NodeJS.ProcessEnv;
   readonly isForeground: boolean;
   readonly onReport: (report: Report) => void;
-  /** An address to listen on is missing for now. Programs report that as a bad option. */
+  /** Reports whether a listen address is currently missing. Programs report that as a bad option. */
   readonly lacksAddress: () => boolean;
-  /** Answers the one kind of question that it asks. */
+  /** Handles the one kind of request that the program sends. */
   readonly answer?: () => Promise<object>;
-  /** Looks for the process that has its data. */
+  /** Finds a running instance that holds the program's data. */
   readonly adopt?: () => Promise<Adopted | null>;
 }
 
 export class Program<Name extends string = ProgramName> {
-  /** Why it last ended unasked, as a sentence. */
+  /** Why the program last exited unexpectedly, as a sentence. */
   lastEnd: string | null = null;
   readonly #spec: ProgramSpec<Name>;
   readonly #stopping = new AbortController();
@@ -87,18 +87,21 @@ export class Program<Name extends string = ProgramName> {
     return Object.entries(this.#warnings).flatMap(([code, message]) => (message === null ? [] : { code, message }));
   }
 
-  /** @throws MtError why it has failed before it was first ready. */
+  /** Resolves when the program is first ready. @throws MtError if it fails before that. */
   get ready(): Promise<void> {
     return this.#firstReady.promise;
   }
 
-  /** Resolves when it is ready, or has met a failure that is retried. @throws MtError why it has failed before. */
+  /**
+   * Starts the program. Resolves when it is ready, or after a failure that is retried.
+   * @throws MtError for any other failure.
+   */
   start(start: Start): Promise<void> {
     this.#kept = this.#keep(start);
     return Promise.race([this.ready, this.#firstRetry.promise]);
   }
 
-  /** @param why a sentence. */
+  /** Restarts the program if it is running. @param why a sentence. */
   restart(why: string): void {
     if (this.#status.state !== 'running') return;
     log('warn', `the ${this.#spec.name} is restarted: ${why}`);
@@ -107,7 +110,10 @@ export class Program<Name extends string = ProgramName> {
     this.#child?.stdin?.destroy();
   }
 
-  /** @param isAdoptedToo false after a failed start, which leaves running what ran before it. */
+  /**
+   * Stops the program, and kills it after STOP_MS_MAX.
+   * @param isAdoptedToo false after a failed start, which leaves an adopted process running.
+   */
   async stop(isAdoptedToo: boolean): Promise<void> {
     this.#stopping.abort();
     if (this.#adopted) return void (isAdoptedToo && (await this.#adopted.stop()));
@@ -118,7 +124,7 @@ export class Program<Name extends string = ProgramName> {
     clearTimeout(timer);
   }
 
-  /** Before it is ready, a program has no handler for this signal. */
+  /** Sends SIGHUP if the program is ready. Before that, it has no handler for the signal. */
   reload(): void {
     if (this.#status.state === 'running') this.#child?.kill('SIGHUP');
   }

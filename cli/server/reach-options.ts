@@ -17,7 +17,7 @@ export const REACH_OPTIONS = {
   'no-tunnel': { kind: 'switch', description: 'Offer the tracker only on its own port' },
 } as const;
 
-/** The stored options that these typed ones replace. @throws MtError USAGE */
+/** Returns the stored options that these typed options replace. @throws MtError USAGE */
 export function oppositesOf(typed: Options): string[] {
   return Object.keys(REACH_OPTIONS)
     .filter((name) => typed[name] === true)

@@ -1,4 +1,5 @@
-// Who gets an account on this computer's server. The policy is in the tracker's log, and is changed with the cluster key.
+// The registration policy and accounts of this computer's server. The policy is in the tracker's log, and is changed
+// with the cluster key.
 import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
@@ -7,14 +8,15 @@ import type { Named } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
-/** Whether the next start founds a cluster. */
+/** Reports whether the next start founds a cluster. */
 export function isFounding(): boolean {
   return !existsSync(ownTrackerDir(process.env));
 }
 
 /**
- * Leaves the policy for the tracker's next start, which a service manager may make.
- * @returns false on a full disk: a container repeats its flags at each start, and must still start. @throws MtError
+ * Stores the policy for the tracker's next start, which a service manager may make.
+ * @returns false on a full disk: a container repeats its flags at each start, and must still start.
+ * @throws MtError
  */
 export function requestRegistration(registration: Registration): boolean {
   try {
@@ -31,18 +33,20 @@ export function registrationFlags(): string[] {
   return due ? [`--registration=${due.registration}`] : [];
 }
 
-/** After a failed start, the next one still closes the server, but never opens it. */
+/**
+ * Drops a pending `open` policy. After a failed start, the next start may still close registration, but never opens it.
+ */
 export function abandonRegistration(): void {
   if (readDocument('registration-due')?.registration === 'open') removeDocument('registration-due');
 }
 
-/** For a server that runs. @returns what to tell. @throws MtError */
+/** Sets the policy on a running server. @returns the message for the user. @throws MtError */
 export async function setRegistration(registration: Registration, signal: AbortSignal): Promise<string> {
   await runMt(ofOwnTracker('limits', `--registration=${registration}`), { signal });
   return registration === 'open' ? 'Anybody who reaches it can create an account.' : 'New accounts need an invitation.';
 }
 
-/** Needs no invitation. @throws MtError */
+/** Creates an account with the cluster key, which needs no invitation. @throws MtError */
 export async function addAccount(
   { user_id, password }: { user_id: string; password: string },
   signal: AbortSignal,
@@ -50,20 +54,23 @@ export async function addAccount(
   await runMt(ofOwnTracker('users', 'add', user_id, '--password-stdin'), { input: password, signal });
 }
 
-/** @param name null removes it. @throws MtError */
+/** Sets a display name with the cluster key. @param name null removes it. @throws MtError */
 export async function assignDisplayName(of: Named, name: string | null, signal: AbortSignal): Promise<void> {
   const subject = of.kind === 'server' ? '--server' : `--${of.kind}=${of.id}`;
   await runMt(ofOwnTracker('display_name', subject, name === null ? '--remove' : `--set=${name}`), { signal });
 }
 
-/** @throws MtError */
+/** Returns the accounts that are in no group. @throws MtError */
 export async function accountsWithoutGroup(): Promise<string[]> {
   const { users } = await runMt<{ users: { user_id: string; memberships?: number }[] }>(ofOwnTracker('users', 'list'));
-  // The operator's own account comes before the first group.
+  // A sole account is the founder's, which exists before the first group.
   return users.length === 1 ? [] : users.filter(({ memberships }) => memberships === 0).map(({ user_id }) => user_id);
 }
 
-/** By default, a tracker file in the working directory would come first. */
+/**
+ * Returns the arguments of an `mt trackerd` command for this server's tracker. By default, a tracker file in the
+ * working directory would take precedence.
+ */
 export function ofOwnTracker(...words: string[]): string[] {
   return ['trackerd', ...words, `--tracker-info=${knownTrackers(process.env)}`];
 }

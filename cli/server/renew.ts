@@ -1,4 +1,5 @@
-// `mt server renew`: asks the gateway for a new certificate (codec/control/acme.ts), and waits for its answer.
+// Implements `mt server renew`: requests a new certificate from the gateway (codec/control/acme.ts), and waits for the
+// result.
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,10 +14,10 @@ import { askSupervisor } from './socket.ts';
 import { RESTART } from './status.ts';
 
 const CHECK_MS = 250;
-/** The gateway waits three minutes for a step of an order. */
+/** How long to wait for the result. The gateway itself waits three minutes for a step of an order. */
 const ANSWER_MS_MAX = 300_000;
 
-/** @returns `valid_until` in Unix ms. @throws MtError */
+/** Renews the gateway's certificate. @returns `valid_until` in Unix ms. @throws MtError */
 export async function renewCertificate(signal: AbortSignal): Promise<{ domain: string; valid_until: number }> {
   await requireGateway();
   const directory = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();

@@ -1,16 +1,20 @@
-// Runs another program of this installation, and reads its one JSON answer.
+// Runs another program of this installation, and reads its JSON output.
 import { spawn } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { type ErrorWire, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
 
-/** The arguments after `process.execPath` for `mt <words>`. */
+/** Returns the arguments after `process.execPath` that run an `mt` command. */
 export function mtArguments(words: readonly string[]): string[] {
   return [...(IS_SINGLE ? [] : [realpathSync(process.argv[1]!)]), ...words];
 }
 
-/** @param options `input` is the way for secrets, which other users could read in arguments. @throws MtError as the program failed. */
+/**
+ * Runs an `mt` command with --json, and returns its result.
+ * @param options `input` goes to stdin. Use it for secrets, which other users could read in arguments.
+ * @throws MtError the program's error.
+ */
 export function runMt<T>(
   words: readonly string[],
   { input = '', signal }: { input?: string; signal?: AbortSignal } = {},
@@ -26,7 +30,7 @@ export function runMt<T>(
       said += text;
     });
     child.stdin.on('error', () => {}).end(input);
-    // `close` follows.
+    // The `close` event follows, and reports the failure.
     child.on('error', () => {});
     child.on('close', (code, killedBy) => {
       const answer = orNull(() => JSON.parse(said) as T & { error?: ErrorWire });

@@ -22,7 +22,9 @@ import type { ServerStatus } from './status.ts';
 const LOCK_FILE = 'lock.sqlite';
 const SUFFIX = '.sock';
 const ANSWER_MS_MAX = 10_000;
-/** An earlier release's supervisor that has seen this one withdraws. This is how often it is asked again. */
+/**
+ * How often other supervisors are queried again. An earlier release's supervisor withdraws once it has seen this one.
+ */
 const ASK_AGAIN_MS = 50;
 
 interface Served {
@@ -59,7 +61,7 @@ export async function claimSocket(served: Served): Promise<boolean> {
   }
 }
 
-/** A holder that gives no status is starting or ending, so it is waited for. */
+/** Takes the supervisor's lock. A holder that reports no status is starting or exiting, so it is waited for. */
 async function lockServer(): Promise<Disposable> {
   const onBusy = async (): Promise<void> => {
     const running = await askSupervisor();
@@ -81,7 +83,11 @@ export function alreadyRunning({ pid }: ServerStatus): MtError {
   );
 }
 
-/** @param request with `stop`, it resolves once the supervisor has exited. @returns null if none runs. @throws MtError TIMEOUT */
+/**
+ * Returns the supervisor's status, or null if none runs.
+ * @param request `stop` also stops the supervisor, and waits for its exit.
+ * @throws MtError TIMEOUT
+ */
 export async function askSupervisor(request?: 'stop'): Promise<ServerStatus | null> {
   const answers = await Promise.all(socketNames().map((name) => ask(name, request)));
   return answers.find(isStatus) ?? null;
@@ -91,7 +97,7 @@ function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus 
   return answer !== 'dead' && answer !== null;
 }
 
-/** @returns null from a supervisor that has not won yet. */
+/** Queries one socket. @returns null if its supervisor is still checking for others, or 'dead' if nothing responds. */
 function ask(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
   const address = orNull(() => (HAS_PIPES ? readPipe(join(serverDir(), name)).name : addressOf(name)));
   if (address === null) return Promise.resolve('dead');
@@ -137,7 +143,7 @@ function socketNames(): string[] {
 
 let directory: string | undefined;
 
-/** Through a handle where possible, since a socket's path has at most 107 bytes. */
+/** Returns a socket's path, through a directory handle where possible, because such a path has at most 107 bytes. */
 function addressOf(name: string): string {
   directory ??= CAN_HOLD ? rootOf(openSync(serverDir(), AS_PLACE), serverDir()) : serverDir();
   return join(directory, name);

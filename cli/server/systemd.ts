@@ -16,12 +16,16 @@ import type { Launched, Outcome } from './status.ts';
 const UNIT = `${ENTRY_NAME}.service`;
 const TOOL_MS_MAX = 30_000;
 const OUTCOME_CHECK_MS = 250;
-/** An older request was left by a command that was killed. */
+/** The age at which a launch request is ignored. An older request was left by a command that was killed. */
 const REQUEST_MS_MAX = 60_000;
-/** A start may wait a minute for the network, and a tracker may convert its data. */
+/** The timeout of a start, which may wait a minute for the network, and for a tracker to convert its data. */
 const START_MS_MAX = 600_000;
 
-/** @returns null if systemd does not run this server here. @throws MtError as the start has failed. */
+/**
+ * Starts the server's unit, and waits for the outcome.
+ * @returns null if systemd does not run this server here.
+ * @throws MtError the start's error.
+ */
 export async function launchUnderSystemd(launch: Launch, signal: AbortSignal): Promise<Launched | null> {
   if (!isManaged()) return null;
   try {
@@ -40,26 +44,32 @@ export async function launchUnderSystemd(launch: Launch, signal: AbortSignal): P
   }
 }
 
-/** For a supervisor in the foreground: the request of the command that has started its unit, once. */
+/** Returns and deletes the request of the command that started the unit. A supervisor in the foreground calls this. */
 export function takeRequestedLaunch(): Launch | null {
   const request = readDocument('launch');
   orNull(() => removeDocument('launch'));
   return request && Math.abs(Date.now() - request.at) < REQUEST_MS_MAX ? request.launch : null;
 }
 
-/** Ends the unit's retries, and returns once systemd has seen the supervisor's end, so that it takes the next start. */
+/**
+ * Stops the unit and its retries. It returns once systemd has seen the supervisor exit, so that systemd accepts the
+ * next start.
+ */
 export function stopUnit(): void {
   if (isManaged()) systemctl('stop');
 }
 
-/** Whether systemd would stop the unit at the user's last logout, and not start it at boot. */
+/** Reports whether systemd would stop the unit at the user's last logout, and not start it at boot. */
 export function lacksLingering(): boolean {
   if (SYSTEM !== 'linux' || !orNull(() => hasAutostart(ENTRY_NAME, process.env))) return false;
   const { text } = run(systemProgram('loginctl'), 'show-user', String(ownUid()), '--property=Linger');
   return /Linger=no|not logged in or lingering/.test(text);
 }
 
-/** With another HOME, the user's manager may have another server under this name. */
+/**
+ * Reports whether systemd's unit is this installation's. With another HOME, the user's manager may have another server
+ * under this name.
+ */
 function isManaged(): boolean {
   const path = ownUnitPath(ENTRY_NAME, process.env);
   if (path === null) return false;
@@ -67,7 +77,7 @@ function isManaged(): boolean {
   return isOk && (/^FragmentPath=(.+)$/m.exec(text)?.[1] ?? path) === path;
 }
 
-/** @returns null if the unit has ended without one. @throws MtError TIMEOUT */
+/** Waits for the supervisor's outcome. @returns null if the unit has stopped without one. @throws MtError TIMEOUT */
 async function untilOutcome(signal: AbortSignal): Promise<Outcome | null> {
   for (const deadlineMs = performance.now() + START_MS_MAX; performance.now() < deadlineMs; ) {
     const isActive = systemctl('is-active').isOk;

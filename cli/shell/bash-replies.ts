@@ -4,8 +4,9 @@ import { type Candidates, candidatesFor, type Lists } from '../help/candidates.t
 import { splitLine } from './words.ts';
 
 /**
- * @param line up to the cursor, beginning with `mt`
- * @param replaced its end, which bash will replace
+ * Returns the completions, escaped for bash.
+ * @param line the line up to the cursor, beginning with `mt`.
+ * @param replaced the end of the line, which bash will replace.
  */
 export async function bashReplies(line: string, replaced: string, lists: Lists): Promise<Candidates> {
   const { words, open, quote } = splitLine(line);
@@ -20,7 +21,7 @@ export async function bashReplies(line: string, replaced: string, lists: Lists):
   return { ...found, words: found.words.map(reply) };
 }
 
-/** bash closes an open quote by itself, unless the reply ends with one. */
+/** Escapes a reply for its quoting context. bash closes an open quote by itself, unless the reply ends with one. */
 function escaped(text: string, quote: '"' | "'" | null): string {
   if (quote === null) return text.replaceAll(/[^\w.%+,/\u0080-\uffff-]/g, '\\$&');
   const inside =

@@ -3,17 +3,17 @@
 import { positionals } from '../help/candidates.ts';
 import { commandNamed, resolveLine } from '../help/command-table.ts';
 
-/** The same line in the form that `mt` takes. */
+/** Converts a line in a classic form to the form that `mt` takes. */
 export async function fromClassicForm(typed: readonly string[], isQuotedAtEnd = false): Promise<readonly string[]> {
   const words = isQuotedAtEnd ? typed : await withoutTrailingQ(typed);
   if (commandNamed(words[0] ?? '') !== 'upload_file') return words;
   const [command, groupId, path, size, ...flags] = words;
-  // The size is measured, whatever the line says.
+  // The typed size is ignored, because the file is measured.
   const isClassic = /^\d/.test(size ?? '') && !groupId!.startsWith('-') && !path!.startsWith('-');
   return isClassic ? [command!, path!, groupId!, ...flags] : words;
 }
 
-/** `q` stays where the command cannot do without it: as a required argument, a password, or the value of a flag. */
+/** Removes a trailing `q`, unless the command needs it as a required argument, a password, or the value of a flag. */
 export async function withoutTrailingQ(words: readonly string[]): Promise<readonly string[]> {
   if (words.length < 2 || words.at(-1) !== 'q') return words;
   const shorter = words.slice(0, -1);

@@ -6,7 +6,10 @@ import { flagsOf } from '../help/candidates.ts';
 import { COMMAND_NAMES, loadAll, summaryOf } from '../help/command-table.ts';
 import { visible } from '../input/definitions.ts';
 
-/** The branches of a `case` on the first two words. An action's comes before its parent's, which matches any second word. */
+/**
+ * Returns the branches of a `case` on the first two words. An action's branch comes before its parent's, which matches
+ * any second word.
+ */
 async function flagCases(): Promise<string> {
   const cases = (await loadAll()).toReversed().map(async ([name]) => {
     const pattern = name.includes(' ') ? `'${name}'` : `'${name} '*`;
@@ -113,7 +116,7 @@ async function fish(): Promise<string> {
   return `${lines.join('\n')}\n`;
 }
 
-/** In single quotes, for any of the three. */
+/** Puts text in single quotes, for any of the three shells. */
 function single(text: string): string {
   return `'${text.replaceAll("'", '’')}'`;
 }

@@ -10,7 +10,10 @@ const LINES_MAX = 1_000;
 const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
 
-/** Best effort throughout: a history that cannot be read or written must not keep anybody from working. */
+/**
+ * The shell's history file. Errors are ignored: a history that cannot be read or written must not keep anybody from
+ * working.
+ */
 export class History {
   readonly #file: string;
   #lines: string[];
@@ -20,7 +23,7 @@ export class History {
     this.#lines = readLines(this.#file).slice(-LINES_MAX);
   }
 
-  /** Newest first, as readline wants it. */
+  /** Returns the lines newest first, as readline expects. */
   newestFirst(): string[] {
     return this.#lines.toReversed();
   }
@@ -36,7 +39,7 @@ export class History {
         writeFileSync(this.#file, `${this.#lines.join('\n')}\n`, { mode: FILE_MODE });
       } else appendFileSync(this.#file, `${line}\n`, { mode: FILE_MODE });
     } catch {
-      // A read-only home: the history lives as long as this shell.
+      // With a read-only home, the history is kept only in memory.
     }
   }
 }

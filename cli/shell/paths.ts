@@ -3,7 +3,9 @@ import { readdirSync } from 'node:fs';
 import { basename, dirname, sep } from 'node:path';
 import { orNull } from '../../codec/or-null.ts';
 
-/** Entries that start as `current` does, directories with a closing slash; none when the folder cannot be read. */
+/**
+ * Returns the paths that begin with `current`, directories with a trailing slash; none if the directory cannot be read.
+ */
 export function localPaths(current: string): string[] {
   const inside = current.endsWith('/') || current.endsWith(sep) || current === '';
   const folder = inside ? current || '.' : dirname(current);

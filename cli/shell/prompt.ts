@@ -1,5 +1,5 @@
-// The prompt of `mt shell`. It reads lines and runs them as `mt` would. Each prompt has a readline of its own, which is closed while a
-// command runs. So a command can ask for a password and react to Ctrl-C itself.
+// The prompt of `mt shell`. It reads lines and runs them as `mt` would. Each prompt has its own readline, which is
+// closed while a command runs. So a command can prompt for a password and handle Ctrl-C itself.
 import { createInterface, type Interface } from 'node:readline';
 import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
@@ -18,7 +18,7 @@ import { splitLine, splitWords, unfinished } from './words.ts';
 
 const PROMPT = 'mt> ';
 const LEAVE = new Set(['quit', 'exit', 'q']);
-/** Signals that end the shell and its running command, after the terminal is restored. */
+/** The signals that terminate the shell and its running command, after the terminal is restored. */
 const ENDS = ['SIGTERM', 'SIGHUP'] as const;
 
 /** The shell's own flags, such as --socket PATH. Each command inherits them unless it overrides them. */
@@ -27,11 +27,11 @@ type Inherited = readonly (readonly string[])[];
 export interface ShellOptions {
   lists: Lists;
   inherited: Inherited;
-  /** Off with --quiet. */
+  /** Whether to print the greeting. Off with --quiet. */
   greet: boolean;
 }
 
-/** @returns the exit number of the last command when lines came from a pipe; 0 from a terminal. */
+/** Runs the shell. @returns the last command's exit code if the lines came from a pipe; 0 from a terminal. */
 export async function runShell(options: ShellOptions): Promise<number> {
   return process.stdin.isTTY ? runInteractive(options) : runPiped(options);
 }
@@ -54,7 +54,7 @@ async function runInteractive({ lists, inherited, greet }: ShellOptions): Promis
   return 0;
 }
 
-/** Lines from a pipe or a file: no prompt, no history, and no question can be asked. */
+/** Runs lines from a pipe or a file, without a prompt, history or interactive input. */
 async function runPiped({ inherited }: ShellOptions): Promise<number> {
   let exit = 0;
   const end = new AbortController();
@@ -82,7 +82,7 @@ async function* stdinUntil(end: AbortSignal): AsyncGenerator<Buffer> {
   }
 }
 
-/** None for a comment; null after an error was printed. */
+/** Splits a line into arguments. @returns none for a comment; null after an error was printed. */
 async function wordsOf(line: string): Promise<readonly string[] | null> {
   if (line.trimStart().startsWith('#')) return [];
   try {
@@ -108,12 +108,12 @@ async function runOne(words: readonly string[], inherited: Inherited): Promise<n
   }
 }
 
-/** People type `mt` here too, and copy lines that begin with it. */
+/** Removes a leading `mt`, which people type here too, or paste with a line. */
 function withoutMt(words: readonly string[]): readonly string[] {
   return words[0] === 'mt' ? words.slice(1) : words;
 }
 
-/** One line from the terminal; null at its end (Ctrl-D), or when `end` aborts. Ctrl-C drops the line and asks again. */
+/** Reads one line from the terminal. @returns null on Ctrl-D or when `end` aborts, and an empty line on Ctrl-C. */
 function readLine(history: History, lists: Lists, end: AbortSignal): Promise<string | null> {
   return new Promise((resolve) => {
     const terminal: Interface = createInterface({
@@ -148,7 +148,7 @@ function readLine(history: History, lists: Lists, end: AbortSignal): Promise<str
   });
 }
 
-/** @returns full replacements for the last word, and that word as it stands on the line: what readline wants. */
+/** Completes a line for readline. @returns full replacements for the last word, and that word as typed. */
 export async function completeLine(line: string, lists: Lists): Promise<[string[], string]> {
   const { words, open, quote } = splitLine(line);
   const before = withoutMt(open ? words.slice(0, -1) : words);

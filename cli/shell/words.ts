@@ -7,13 +7,13 @@ import { expandHome } from '../../codec/system/base/typed-path.ts';
 
 interface SplitLine {
   words: string[];
-  /** The word that the line ends in the middle of, and where it starts; null after a blank or at the beginning. */
+  /** The unfinished word at the end of the line, and where it starts; null after a blank or at the beginning. */
   open: { text: string; start: number } | null;
   /** The quote that is still open at the end. */
   quote: '"' | "'" | null;
 }
 
-/** Splits without complaint: an open quote ends with the line. For completion, which sees unfinished lines. */
+/** Splits a line, and tolerates an unclosed quote, because completion sees unfinished lines. */
 export function splitLine(line: string, escapeCharacter = ESCAPE): SplitLine {
   const words: string[] = [];
   let text = '';
@@ -47,7 +47,9 @@ function isWindowsEscape(pair: string, quote: '"' | "'" | null): boolean {
   return quote === '"' ? /^(""|`[$`“”„])$/.test(pair) : quote === "'" && /^(['‘’‚‛])\1$/.test(pair);
 }
 
-/** The beginning of a word as `splitLine` reads it back, within a quote that stays open, or outside with backslashes. */
+/**
+ * Quotes the prefix of a word so that `splitLine` reads it back: inside a quote that stays open, or with backslashes.
+ */
 export function unfinished(text: string, quote: '"' | "'" | null): string {
   if (quote === "'") return `'${text.replaceAll("'", ESCAPE === null ? "''" : `'\\''`)}`;
   if (ESCAPE === null) return quote === null && !/[\s"']/.test(text) ? text : `"${text}`;
@@ -55,7 +57,7 @@ export function unfinished(text: string, quote: '"' | "'" | null): string {
   return text.replaceAll(/[\s"'\\]/g, '\\$&');
 }
 
-/** @throws MtError USAGE when a quote is not closed */
+/** Splits a complete line into words. @throws MtError USAGE if a quote is not closed. */
 export function splitWords(line: string): string[] {
   const { words, quote } = splitLine(line);
   if (quote !== null) throw new MtError('USAGE', `A quote (${quote}) is not closed`);

@@ -5,18 +5,21 @@ import { resolveTypedPath } from '../../../codec/system/base/typed-path.ts';
 import type { Variables } from './variables.ts';
 
 interface Backend {
-  /** What follows the colon. */
+  /** The syntax of the address after the scheme's colon. */
   readonly form: RegExp;
   readonly example: string;
-  /** Without these, restic would look for this computer's own credentials, which are lost with it. */
+  /**
+   * The required variables. Without them, restic would use this computer's own credentials, which are lost with the
+   * computer.
+   */
   readonly needs?: readonly string[];
-  /** The start of the names of its variables. */
+  /** The prefix of the backend's variable names. */
   readonly prefix?: RegExp;
 }
 
 const BACKENDS: Readonly<Record<string, Backend>> = {
   s3: {
-    // In the AWS tools' `s3://bucket/path`, restic would take the bucket for a host.
+    // Refuses the AWS tools' `s3://bucket/path`, in which restic would treat the bucket as a host.
     form: /^(https?:\/\/|\/\/(?=[^/]*[.:]))?[^/\s]+\/[^/\s]/,
     example: 's3:https://s3.example.org/bucket',
     prefix: /^AWS_/,
@@ -32,7 +35,10 @@ const BACKENDS: Readonly<Record<string, Backend>> = {
 };
 const NAMES_A_FILE = /(_FILE|_CREDENTIALS|CERT|^RCLONE_CONFIG)$/;
 
-/** @returns an absolute path for a directory. @throws MtError INVALID_ARGUMENT */
+/**
+ * Validates and normalises a repository's address. A directory becomes an absolute path.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function readAddress(typed: string): string {
   const text = typed.trim().replace(/^local:/, '');
   if (/\/\/[^/@]*:[^@]*@/.test(text)) {
@@ -53,7 +59,7 @@ export function readAddress(typed: string): string {
   throw new MtError('INVALID_ARGUMENT', `"${text}" is not the address of a repository`, `For example: ${examples}`);
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Checks that the variables include the credentials that the backend needs. @throws MtError INVALID_ARGUMENT */
 export function requireCredentials(variables: Variables): Variables {
   const address = variables.RESTIC_REPOSITORY!;
   const lacking = backendOf(address)?.needs?.filter((name) => !variables[name]) ?? [];
@@ -65,7 +71,10 @@ export function requireCredentials(variables: Variables): Variables {
   );
 }
 
-/** Finds a remote storage's key beside the address of a directory, as after `mt offsite start our-bucket`. */
+/**
+ * Finds a remote storage's credential that is set although the address is a local directory, as after `mt offsite start
+ * our-bucket`.
+ */
 export function unusedKeysOf(variables: Variables): { name: string; example: string } | null {
   if (!isAbsolute(variables.RESTIC_REPOSITORY!)) return null;
   for (const { prefix, example } of Object.values(BACKENDS)) {
@@ -75,7 +84,7 @@ export function unusedKeysOf(variables: Variables): { name: string; example: str
   return null;
 }
 
-/** What a restore needs besides the recovery file. */
+/** Lists the credentials that a restore needs besides the recovery file. */
 export function outsideCredentials(variables: Variables): string[] {
   const scheme = schemeOf(variables.RESTIC_REPOSITORY!);
   const names = Object.keys(variables);

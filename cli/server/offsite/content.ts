@@ -1,4 +1,4 @@
-// Tells whether a file or directory on the disk has the content of an entry, by computing its manifest hash.
+// Checks whether a file or directory on the disk has the content of an entry, by computing its manifest hash.
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,21 +11,29 @@ import { orNull } from '../../../codec/or-null.ts';
 import { openDescriptor } from '../../../codec/system/base/descriptor.ts';
 
 const READ_SIZE = 2 ** 20;
-/** What file managers add to a directory. */
+/** The files that file managers add to a directory. */
 const OS_METADATA = /(^|\/)(\.DS_Store|Thumbs\.db|desktop\.ini)$/;
 
 export interface Member extends TreeEntry {
-  /** Its whole path, as the disk spells it. */
+  /** The member's full path, as spelled on the disk. */
   readonly source: string;
 }
 
-/** @throws MtError INTERRUPTED @throws NodeJS.ErrnoException */
+/**
+ * Reports whether the file at `path` has the entry's content.
+ * @throws MtError INTERRUPTED
+ * @throws NodeJS.ErrnoException
+ */
 export async function isFileOf(entry: InventoryEntry, path: string, signal: AbortSignal): Promise<boolean> {
   const stat = lstatSync(path);
   return stat.isFile() && stat.size === entry.size && (await hasHash(entry, chunksOf(path, stat.size), signal));
 }
 
-/** @returns the bundle's members, parents first; null if the directory is not that bundle. @throws as `isFileOf` */
+/**
+ * Verifies a directory against a bundle's entry.
+ * @returns the bundle's members, parents first; null if the directory is not that bundle.
+ * @throws as `isFileOf`
+ */
 export async function membersOfBundle(
   entry: InventoryEntry,
   root: string,
@@ -55,7 +63,7 @@ function membersBelow(directory: string, prefix: string): Member[] {
   });
 }
 
-/** Each chunk is valid until the next one is taken. */
+/** Yields a file's content. The buffer is reused, so each chunk is valid only until the next is read. */
 function* chunksOf(path: string, size: number): Generator<Uint8Array> {
   using file = openDescriptor(path, 'r');
   const buffer = Buffer.allocUnsafe(Math.min(size + 1, READ_SIZE));

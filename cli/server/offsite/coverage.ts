@@ -1,4 +1,5 @@
-// Measures which of a group's files a snapshot has. restic's exit code cannot tell: it skips a directory that is renamed during the backup.
+// Measures which of a group's files a snapshot contains. restic's exit code does not show that: it skips a directory
+// that is renamed during the backup.
 import { closeSync, constants, lstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InventoryEntry } from '../../../codec/control/inventory.ts';
@@ -16,7 +17,7 @@ type Node = { path: string; spelling: string | null; type: string; size: number;
 
 const SCHEMA = `CREATE TABLE IF NOT EXISTS nodes (path TEXT PRIMARY KEY, spelling TEXT, type TEXT, size INTEGER, mtime INTEGER, ctime INTEGER) WITHOUT ROWID;
   DELETE FROM nodes`;
-/** The bytes of the files below a directory, and of their entries in a tree document (codec/content/tree.ts). */
+/** Sums the bytes of the files below a directory, and of their entries in a tree document (codec/content/tree.ts). */
 const BUNDLE_SIZES = `SELECT total(size) AS files, total(octet_length(path) - octet_length(:top) - 1 + iif(type = 'dir', 3, 11)) AS tree
   FROM nodes WHERE path > :top || '/' AND path < :top || '0'`;
 
@@ -24,11 +25,11 @@ const LISTED_MAX = 10;
 
 interface Source {
   readonly group_id: string;
-  /** The folder. */
+  /** The folder's root. */
   readonly path: string;
   readonly isStore: boolean;
   readonly snapshot: string;
-  /** Unix ms. The backup knows of every edit in the folder before this time. */
+  /** The time, in Unix ms, before which the backup includes every edit in the folder. */
   readonly scannedAtMs: number;
 }
 
@@ -36,17 +37,17 @@ export interface Coverage {
   files: number;
   size: number;
   missing: number;
-  /** The first of them. Those that the server has come first. */
+  /** The first few missing files. Those that the server has come first. */
   missing_files: MissingFile[];
   /** Files that neither the snapshot nor any computer has. They do not count as missing. */
   lost: number;
-  /** Those of the missing files that the server held at the time of the backup. */
+  /** How many of the missing files the server held at the time of the backup. */
   skipped: number;
-  /** Of the whole snapshot. */
+  /** The size of the whole snapshot. */
   bytes: number;
 }
 
-/** @throws MtError */
+/** Compares a snapshot with the group's entries in the backup. @throws MtError */
 export async function measureCoverage(
   restic: Restic,
   inventory: Inventory,
@@ -106,7 +107,10 @@ function isUnreadable(path: string): boolean {
   }
 }
 
-/** An edit may keep the size, and a file may arrive after the backup. Only such files are hashed, in the folder, if they are still as restic saw them. */
+/**
+ * Reports whether the snapshot's file is the entry's version. An edit may keep the size, and a file may arrive after
+ * the backup. Only such files are hashed, in the folder, if they are unchanged since restic read them.
+ */
 async function isSameVersion(entry: InventoryEntry, node: Node, source: Source, signal: AbortSignal): Promise<boolean> {
   if (entry.kind === 'bundle') return wasHeld(entry, source);
   if (wasHeld(entry, source) && (node.ctime < source.scannedAtMs || isSameTime(node.mtime, entry.mtime))) return true;
@@ -125,12 +129,12 @@ function wasHeld({ held, in_store }: InventoryEntry, { isStore }: Source): boole
   return isStore ? in_store : held;
 }
 
-/** One of them may have been rounded. */
+/** Compares two times to within 1 ms, because either may have been rounded. */
 function isSameTime(aMs: number, bMs: number | null): boolean {
   return bMs !== null && Math.abs(aMs - bMs) <= 1;
 }
 
-/** @returns the bytes of all files. */
+/** Loads the snapshot's listing into the `nodes` table. @returns the bytes of all files. */
 async function loadNodes(restic: Restic, { db }: Inventory, snapshot: string): Promise<number> {
   db.exec(SCHEMA);
   // Of two names with one NFC form, a folder syncs the one that is in NFC.

@@ -1,4 +1,4 @@
-// One process at a time works in a directory.
+// The lock that lets only one process at a time work in a directory.
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,11 +12,15 @@ const SCRATCH_PREFIX = 'scratch-';
 
 export interface Caller {
   readonly signal: AbortSignal;
-  /** Tells a person what is going on. */
+  /** Reports progress to the user. */
   note(sentence: string): void;
 }
 
-/** @param work gets an empty, private directory, which is deleted afterwards. @throws MtError */
+/**
+ * Runs `work` while holding the directory's lock.
+ * @param work gets an empty, private directory, which is deleted afterwards.
+ * @throws MtError
+ */
 export async function withLock<T>(
   directory: string,
   { signal, note }: Caller,
@@ -30,7 +34,7 @@ export async function withLock<T>(
     makePrivateDirectory(directory);
     using _lock = await waitForLock(join(directory, LOCK_FILE), {
       signal,
-      // A status may hold it for a moment.
+      // The note is delayed, because a status query may hold the lock for a moment.
       onBusy: (attempts) => attempts === 3 && note('Waiting for the mt offsite that is already running.'),
     });
     clean();
@@ -48,7 +52,9 @@ export function isLocked(directory: string): boolean {
   return isLockHeld(join(directory, LOCK_FILE));
 }
 
-/** Any other error stays as it is. */
+/**
+ * Converts a file system error or SQLITE_FULL into an error that names the path. Any other error is returned unchanged.
+ */
 export function explainDiskError(error: unknown, directory: string): unknown {
   if (sqliteCodeOf(error) === SQLITE_FULL) return fileError({ code: 'ENOSPC' }, `${directory} cannot be written`);
   const { syscall, path = directory } = error as NodeJS.ErrnoException;

@@ -1,4 +1,4 @@
-// Deletes old copies and reads data back: after each copy, and for `mt offsite check` and `forget`.
+// Deletes old copies and verifies stored data: after each copy, and for `mt offsite check` and `forget`.
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { plural } from '../../render/units.ts';
@@ -12,12 +12,17 @@ import type { Restic } from './restic.ts';
 import { copiesBefore, expiredCopies, unusedSnapshots } from './retention.ts';
 
 const WEEK_MS = 7 * DAY_MS;
-/** With one part a week, all data is read twice a year. */
+/** The number of parts into which checks divide the data. With one part a week, all data is read twice a year. */
 export const CHECK_PARTS = 26;
-/** Windows allows a command line of 32,767 characters. */
+/** The most snapshot ids per call of restic. Windows allows a command line of 32,767 characters. */
 const IDS_PER_CALL = 400;
 
-/** Nothing is deleted from a damaged repository. @param catalog with the new copy first. @throws MtError */
+/**
+ * Deletes expired copies, and checks and prunes the repository once a week. Nothing is deleted from a damaged
+ * repository.
+ * @param catalog with the new copy first.
+ * @throws MtError
+ */
 export async function maintain(
   restic: Restic,
   settings: OffsiteSettings,
@@ -39,7 +44,11 @@ export async function maintain(
   if (isWeekly || maintained_at === null) updateRecord(settings, { maintained_at: Date.now() });
 }
 
-/** After damage, only a check of all data can show that it is gone. @throws MtError INTEGRITY */
+/**
+ * Verifies the repository and its newest copy. After damage it reads all data, because only that can show that the
+ * damage is gone.
+ * @throws MtError INTEGRITY
+ */
 export function checkOffsite(
   caller: Caller,
   wantsAll: boolean,
@@ -72,7 +81,12 @@ export interface Forgetting {
   readonly remaining: readonly Copy[];
 }
 
-/** It prunes even if no copy goes, since expired ones may have left data. @param confirm throws to refuse. @throws MtError */
+/**
+ * Deletes the copies from before `beforeMs`. It prunes even if there are none, because expired copies may have left
+ * data.
+ * @param confirm throws to refuse.
+ * @throws MtError
+ */
 export async function forgetBefore(
   caller: Caller,
   beforeMs: number,
@@ -84,7 +98,7 @@ export async function forgetBefore(
     const dropped = copiesBefore(copies, ownSeries(), beforeMs).filter(({ id }) => agreed.some((one) => one.id === id));
     return { dropped, remaining: copies.filter((copy) => !dropped.includes(copy)) };
   };
-  // Before the lock, so that an unanswered question does not stop the daily copies.
+  // Confirms before taking the lock, so that an open prompt does not block the daily copies.
   const shown = confirm && planOf(await readCatalog(restic));
   if (shown?.dropped.length) await confirm!(shown);
   return withLock(offsiteDir(), caller, async () => {
@@ -96,7 +110,7 @@ export async function forgetBefore(
   });
 }
 
-/** The copies go before their folders, so that an interruption leaves no copy without its files. */
+/** Deletes copies, and then their unused folder snapshots, so that an interruption leaves no copy without its files. */
 async function drop(
   restic: Restic,
   settings: OffsiteSettings,

@@ -25,12 +25,12 @@ const BLANK: Omit<OffsiteRecord, 'id'> = {
   checks: 0,
 };
 
-/** It has the lock, restic's cache and scratch files. */
+/** Returns the directory with the lock, restic's cache and scratch files. */
 export function offsiteDir(): string {
   return join(serverDir(), 'offsite');
 }
 
-/** @throws MtError DAEMON_UNREACHABLE */
+/** Returns this server's backup series. @throws MtError DAEMON_UNREACHABLE */
 export function ownSeries(): string {
   const last = readIntact('last-start');
   if (last) return last.id;
@@ -39,7 +39,10 @@ export function ownSeries(): string {
   throw new MtError('DAEMON_UNREACHABLE', 'No server has run on this computer', advice);
 }
 
-/** They stay after `mt offsite stop`. @throws MtError DAEMON_UNREACHABLE, PATH_NOT_FOUND */
+/**
+ * Returns the off-site settings, which remain after `mt offsite stop`.
+ * @throws MtError DAEMON_UNREACHABLE, PATH_NOT_FOUND
+ */
 export function requireSettings(): OffsiteSettings {
   ownSeries();
   const settings = readIntact('offsite');
@@ -56,12 +59,15 @@ export function readRecord(settings: OffsiteSettings | null): OffsiteRecord {
   return { ...BLANK, id: settings?.id ?? '', ...(stored?.id === settings?.id && stored) };
 }
 
-/** The caller holds the lock. @throws MtError */
+/** Applies a change to the stored record. The caller must hold the lock. @throws MtError */
 export function updateRecord(settings: OffsiteSettings, change: Partial<OffsiteRecord>): void {
   writeDocument('offsite-record', { ...readRecord(settings), ...change });
 }
 
-/** @param copies all that the repository has, newest first. */
+/**
+ * Returns the times of this server's last, last complete and oldest copies.
+ * @param copies all that the repository has, newest first.
+ */
 export function timesOf(copies: readonly Copy[]): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
   const series = ownSeries();
   const own = copies.filter((copy) => copy.series === series);

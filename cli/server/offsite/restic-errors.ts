@@ -1,5 +1,5 @@
-// Turns restic's messages into errors. Its exit codes do not help: 0.14 exits with 1 for everything. It also asks whether a repository
-// exists when the storage is unreachable, so only the storage's own "not found" means that there is none.
+// Turns restic's messages into errors. Its exit codes do not help: 0.14 exits with 1 for everything. It also suggests a
+// missing repository when the storage is unreachable, so only the storage's own "not found" means that there is none.
 import { type ErrorCode, MtError } from '../../../codec/errors.ts';
 import type { Variables } from './variables.ts';
 
@@ -19,7 +19,7 @@ const UNREACHABLE: Kind = [
   'The repository @ does not answer',
   'Check its address and the network.',
 ];
-/** The first that matches applies. `@` stands for the address. */
+/** The known failures. The first that matches applies. `@` stands for the address. */
 const KINDS: readonly Kind[] = [
   [
     FULL,
@@ -67,7 +67,11 @@ const KINDS: readonly Kind[] = [
 ];
 const OTHER: Kind = [/^Fatal/, 'NEEDS_ATTENTION', 'restic has failed on @', 'Correct that, and try again.'];
 
-/** @param said the last lines of stderr. @param isSilent it was stopped because it made no progress. */
+/**
+ * Classifies a failed run of restic.
+ * @param stderrLines the last lines of stderr.
+ * @param isSilent restic was stopped because it made no progress.
+ */
 export function resticError(said: readonly string[], variables: Variables, isSilent = false): MtError {
   const address = variables.RESTIC_REPOSITORY!;
   const lineWith = (pattern: RegExp): string | undefined =>

@@ -9,20 +9,29 @@ import { FULL, RepositoryLocked, resticError } from './restic-errors.ts';
 import { messagesIn } from './restic-messages.ts';
 import type { Variables } from './variables.ts';
 
-/** No credential is inherited, so each copy proves that the recovery file is enough. */
+/**
+ * The environment variables that restic inherits. They include no credential, so each copy proves that the recovery
+ * file is enough.
+ */
 const INHERITED =
   /^(HOME|USER|LOGNAME|TMPDIR|TE?MP|SYSTEMROOT|PROGRAMDATA|USERPROFILE|\w*APPDATA|XDG_CONFIG_HOME|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
 const ANSWER_MS_MAX = 30_000;
-/** An outage of a minute or two does not end a long transfer. */
+/**
+ * The consecutive failed probes after which restic is stopped. An outage of a minute or two must not abort a long
+ * transfer.
+ */
 const FAILED_PROBES_MAX = 4;
-/** For a stuck connection to a storage that still answers others. A slow line may need hours for the packs that restic has queued. */
+/**
+ * The longest time without progress while the storage still responds to probes. A slow line may need hours for the
+ * packs that restic has queued.
+ */
 const STALL_MS_MAX = 6 * 3_600_000;
-/** restic 0.17 and later would try to open the repository for 15 minutes. */
+/** The most retries to open the repository. restic 0.17 and later would retry for 15 minutes. */
 const OPEN_RETRIES_MAX = 3;
 /** The time that restic gets to remove its lock. */
 const STOP_MS_MAX = 5_000;
 const SAID_LINES_MAX = 40;
-/** A snapshot was made, but lacks files that vanished or could not be read. */
+/** restic's exit code for a snapshot that lacks files that vanished or could not be read. */
 const EXIT_PARTIAL = 3;
 const PROBE = ['cat', 'config', '--no-lock'];
 
@@ -30,9 +39,9 @@ interface ResticOptions {
   readonly variables: Variables;
   readonly signal: AbortSignal;
   readonly cacheDir?: string;
-  /** Searched before the PATH, which a service manager leaves short. */
+  /** Directories to search before the PATH, which is short under a service manager. */
   readonly toolDirs?: readonly string[] | undefined;
-  /** Bytes a second, in each direction. */
+  /** The bandwidth limit in bytes a second, in each direction. */
   readonly limit?: number;
   readonly answerMsMax?: number;
 }
@@ -40,11 +49,11 @@ interface ResticOptions {
 interface Call {
   readonly cwd?: string;
   readonly onLine?: (line: string) => void;
-  /** Errors of single files are no failure, because the caller measures the result. */
+  /** Whether errors of single files are tolerated, because the caller measures the result. */
   readonly mayBePartial?: boolean;
 }
 
-/** The directories in which this process finds restic, and the programs that restic starts. */
+/** Returns the directories in which this process finds restic and the programs that restic starts. */
 export function findToolDirs(): string[] {
   const programs = ['restic', 'rclone', 'ssh'].map((name) => findToolIn(pathDirectories(), name, `${name}.exe`));
   return pathDirectories().filter((directory) => programs.some((path) => path && dirname(path) === resolve(directory)));
@@ -56,7 +65,7 @@ export class Restic {
   readonly #options: ResticOptions;
   #hasAnswered = false;
 
-  /** @throws MtError NEEDS_ATTENTION */
+  /** @throws MtError NEEDS_ATTENTION if restic is not installed. */
   constructor(options: ResticOptions) {
     this.#directories = [...new Set([...(options.toolDirs ?? []), ...pathDirectories()])];
     const program = findToolIn(this.#directories, 'restic', 'restic.exe');
@@ -73,7 +82,7 @@ export class Restic {
     return this.#spawn(PROBE, {}, signal);
   }
 
-  /** @throws MtError */
+  /** Runs a restic command. If the repository is locked, it removes stale locks and retries once. @throws MtError */
   async run(words: readonly string[], call: Call = {}): Promise<void> {
     try {
       await this.#spawn(words, call);
@@ -154,7 +163,10 @@ export class Restic {
     this.#hasAnswered = true;
   }
 
-  /** Silence alone proves nothing, since 0.14 restores without any output. So a second restic asks whether the storage still answers. */
+  /**
+   * Resolves once restic has stalled. A lack of output proves nothing, because 0.14 restores without any. So a second
+   * restic probes whether the storage still responds.
+   */
   async #untilStalled(words: readonly string[], progress: () => string, signal: AbortSignal): Promise<void> {
     const { answerMsMax = ANSWER_MS_MAX } = this.#options;
     for (let [seen, silentMs, failureCount] = ['', 0, 0]; ; ) {

@@ -1,10 +1,11 @@
-// Decides which copies and snapshots go. Every list of copies here is newest first.
+// Decides which copies and snapshots are deleted. Every list of copies here is newest first.
 import { DAY_MS } from '../../../codec/time.ts';
 import { type Catalog, type Copy, type Snapshot, shortId } from './copies.ts';
 
 /**
- * The copies of the newest one's series that expire. Days without a copy do not count, so a long outage expires nothing. A day keeps its
- * first copy too, so a member who causes more copies cannot displace the one from before.
+ * Returns the expired copies in the newest copy's series. Days without a copy do not count, so a long outage expires
+ * nothing. Each day keeps its first copy as well as its last, so a member who causes more copies cannot displace the
+ * earlier state.
  */
 export function expiredCopies(copies: readonly Copy[], dayCount: number): Copy[] {
   const own = copies.filter(({ series }) => series === copies[0]!.series);
@@ -17,7 +18,10 @@ export function expiredCopies(copies: readonly Copy[], dayCount: number): Copy[]
   return own.filter((copy) => !kept.has(copy));
 }
 
-/** What `mt offsite forget` deletes. It also reaches the copies from before a restore, and those of groups that are no longer copied. */
+/**
+ * Returns the copies that `mt offsite forget` deletes. They include copies from before a restore, and those of groups
+ * that are no longer copied.
+ */
 export function copiesBefore(copies: readonly Copy[], series: string, beforeMs: number): Copy[] {
   const keys = new Set(copies.flatMap((copy) => (copy.series === series ? copy.key : [])));
   const own = copies.filter(({ key }) => keys.has(key));
@@ -26,7 +30,10 @@ export function copiesBefore(copies: readonly Copy[], series: string, beforeMs: 
   return own.filter((copy) => copy.at < beforeMs && !kept.has(copy));
 }
 
-/** The folders' snapshots that no remaining copy names. Another server's may belong to a copy under way, unless a dropped copy names them. */
+/**
+ * Returns the folder snapshots that no remaining copy refers to. Another server's snapshot may belong to a copy in
+ * progress, so it is kept unless a dropped copy refers to it or its series has lost its last copy.
+ */
 export function unusedSnapshots({ copies, folders }: Catalog, dropped: readonly Copy[], series: string): Snapshot[] {
   const namedBy = (some: readonly Copy[]): Set<string> =>
     new Set(some.flatMap((copy) => copy.folders.map(({ snapshot }) => snapshot)));
@@ -41,7 +48,10 @@ export function unusedSnapshots({ copies, folders }: Catalog, dropped: readonly 
   );
 }
 
-/** The newest complete copy, and that of each group in `ofGroups`. A group that never had a complete one keeps its newest. */
+/**
+ * Returns the newest complete copy, and that of each group in `ofGroups`. A group that never had a complete copy keeps
+ * its newest.
+ */
 function newestComplete(copies: readonly Copy[], ofGroups: readonly Copy[]): (Copy | undefined)[] {
   const bestOf = (number: number): Copy | undefined => {
     const folderIn = ({ folders }: Copy) => folders.find((folder) => folder.number === number);
@@ -51,8 +61,9 @@ function newestComplete(copies: readonly Copy[], ofGroups: readonly Copy[]): (Co
 }
 
 /**
- * The last copy, and the last complete one, from before each time that a group's files were lost on every computer. Nothing else may have
- * those files. Such a copy has fewer lost files than every later one, so it is released once they are restored or removed from the group.
+ * Returns the last copy, and the last complete copy, from before each time that a group's files were lost on every
+ * computer. They may be the only source of those files. Such a copy has fewer lost files than every later one, so it is
+ * released once the files are restored or removed from the group.
  */
 function beforeLosses(copies: readonly Copy[], ofGroups: readonly Copy[]): Copy[] {
   return groupNumbersOf(ofGroups).flatMap((number) => {

@@ -20,11 +20,15 @@ import {
 } from './record.ts';
 import { type OffsiteStatus, statusOf } from './status.ts';
 
-/** How soon `mt offsite stop` or another `start` ends a run. */
+/** How often a run checks whether `mt offsite stop` or another `start` has cancelled it. */
 const SETTINGS_CHECK_MS = 1_000;
 const PING_MS_MAX = 10_000;
 
-/** If a run is under way, this one waits and shares its outcome. If that one is killed or interrupted, this one takes over. @throws MtError */
+/**
+ * Makes a copy. If another run is in progress, it waits and shares that run's outcome, or takes over if that run is
+ * killed or interrupted.
+ * @throws MtError
+ */
 export function runOffsite(request: RunRequest): Promise<OffsiteStatus> {
   const before = readRecord(requireSettings());
   return withLock(offsiteDir(), request, async (scratch) => {
@@ -70,7 +74,7 @@ async function recordedRun(request: RunRequest, settings: OffsiteSettings, scrat
   }
 }
 
-/** @returns what went wrong although the copy exists. */
+/** Makes a copy, maintains the repository, and sends the ping. @returns what went wrong although the copy exists. */
 async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<string[]> {
   const restic = resticOf(settings, request.signal);
   const catalog = await readCatalog(restic);
@@ -93,7 +97,7 @@ async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, s
   return failure ? [...problems, `The address of --ping ${failure}.`] : problems;
 }
 
-/** @returns what went wrong, without the address, which is a secret. */
+/** Requests the URL of --ping. @returns what went wrong, without the URL, which is a secret. */
 async function ping(url: string, signal: AbortSignal): Promise<string | null> {
   try {
     const response = await fetch(url, { signal: AbortSignal.any([signal, AbortSignal.timeout(PING_MS_MAX)]) });

@@ -1,4 +1,5 @@
-// The state of the off-site copies, for `mt offsite` and `mt doctor`. It reads the server's record, and never asks the storage.
+// The state of the off-site copies, for `mt offsite` and `mt doctor`. It reads the server's record, and never contacts
+// the storage.
 import { orNull } from '../../../codec/or-null.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { facts } from '../../render/table.ts';
@@ -10,9 +11,9 @@ import { unusedKeysOf } from './address.ts';
 import { isLocked } from './lock.ts';
 import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
 
-/** One daily copy may fail. */
+/** The age at which the last complete copy is overdue. It allows for one failed daily copy. */
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
-/** Each group has a line of its own too. */
+/** The most gaps that `problem` names. Each group also has a line of its own. */
 const GAPS_REPORTED_MAX = 3;
 export const OVERDUE = 'There is no complete copy of the last 48 hours.';
 
@@ -32,7 +33,7 @@ export function offsiteStatus(): OffsiteStatus {
   return statusOf(settings, readRecord(settings), wasHeld || isHeld());
 }
 
-/** @param isHeld whether another process has the lock. */
+/** Derives the status from the settings and the record. @param isHeld whether another process has the lock. */
 export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord, isHeld: boolean): OffsiteStatus {
   const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
   const wasKilled = is_running && !isHeld && record.attempts > 0;
@@ -98,7 +99,7 @@ function groupText({ group_id, files, size, missing, reason, stored }: GroupCove
   return `${group_id}: ${plural(files, 'file')}, ${formatSize(size)}${missing > 0 ? `; ${missing} missing` : ''}`;
 }
 
-/** They are not in `problem`, which people outside the group may read. */
+/** Lists a group's missing files. Their names are kept out of `problem`, which people outside the group may read. */
 function missingFilesOf({ group_id, missing_files = [] }: GroupCoverage): string[] {
   return missing_files.map(({ path, unreadable }) => `${group_id}: ${path}${unreadable ? ' (cannot be read)' : ''}`);
 }

@@ -11,16 +11,19 @@ const FILE_SIZE_MAX = 65_536;
 const OWN = ['RESTIC_REPOSITORY', 'RESTIC_PASSWORD'];
 const ALLOWED =
   /^((AWS|B2|AZURE|GOOGLE|OS|ST|RCLONE)_\w+|RESTIC_(REPOSITORY|PASSWORD|REST_USERNAME|REST_PASSWORD|CACERT|TLS_CLIENT_CERT|COMPRESSION|PACK_SIZE)|(HTTPS?|NO)_PROXY|SSL_CERT_FILE)$/;
-/** As sh, cmd.exe, PowerShell and INI files write it. */
+/** An assignment in the syntax of sh, cmd.exe, PowerShell or an INI file. */
 const ASSIGNMENT = /^(?:export\s+|set\s+|\$env:)?([a-z_]\w*)\s*=\s*(.*)$/i;
-/** An empty line, a comment, the `export` of a wrapped line, or a section such as `[default]` of an AWS credentials file. */
+/**
+ * The lines to skip: an empty line, a comment, the `export` of a wrapped line, or a section such as `[default]` of an
+ * AWS credentials file.
+ */
 const SKIPPED = /^($|#|;|export$|\[[\w -]+\]$)/;
 /** What a mail program puts before each line of a reply. */
 const MAIL_QUOTE = /^[>\s]+/;
-/** Word processors replace straight quotes with typographic ones. */
+/** A quoted value. Typographic quotes count, because word processors substitute them for straight quotes. */
 const QUOTED = /^(?:'((?:[^']|'\\'')*)'|"((?:[^"\\]|\\.)*)"|[‘’‚“”„](.*?)[‘’“”]);?(?:\s+#.*)?$/;
 
-/** @throws MtError INVALID_ARGUMENT */
+/** Reads and validates a recovery file. @throws MtError INVALID_ARGUMENT */
 export function readRecoveryFile(path: string): Variables {
   const variables = readVariables(path);
   const lacking = OWN.find((name) => !variables[name]);
@@ -31,7 +34,10 @@ export function readRecoveryFile(path: string): Variables {
   return requireCredentials({ ...variables, RESTIC_REPOSITORY: readAddress(variables.RESTIC_REPOSITORY!) });
 }
 
-/** @throws MtError INVALID_ARGUMENT */
+/**
+ * Reads the file of `--env`, which must set neither the repository nor its password.
+ * @throws MtError INVALID_ARGUMENT
+ */
 export function readEnvFile(path: string): Variables {
   const variables = readVariables(path);
   const own = OWN.find((name) => name in variables);
@@ -40,7 +46,7 @@ export function readEnvFile(path: string): Variables {
   throw new MtError('INVALID_ARGUMENT', `${path} sets ${own}, which mt offsite start sets itself`, advice);
 }
 
-/** The comments are short, so that a mail program does not wrap them. */
+/** Returns the content of a recovery file. Its comments are short, so that a mail program does not wrap them. */
 export function recoveryText(variables: Variables): string {
   return [
     '# mini-torrent recovery file, format 1.',
@@ -90,7 +96,7 @@ function unquoted(typed: string): string | null {
   return single?.replaceAll("'\\''", "'") ?? double?.replaceAll(/\\(["\\$`])/g, '$1') ?? typographic ?? null;
 }
 
-/** A pipe is accepted, so that a password manager can supply the file. */
+/** Reads a small text file. A pipe is accepted, so that a password manager can supply the file. */
 function readText(path: string): string {
   let why: string;
   try {
