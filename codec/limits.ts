@@ -24,9 +24,9 @@ export const INVITATION_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 /** A year, as for an invitation. */
 export const LINK_TTL_MS_MAX = 366 * 24 * 60 * 60_000;
 export const LINK_DAYS_DEFAULT = 7;
-/** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
 /** The most bytes that a folder copies to its archive for one link, so that creating the link takes seconds. */
 export const LINK_KEPT_BYTES_MAX = 2 ** 30;
+/** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
 export const LINKS_PER_GROUP_MAX = 10_000;
 export const LINKS_PER_USER_MAX = 1_000;
 /** Trackers keep app passwords in memory, and check those of a group whenever a directory is moved or removed. */
