@@ -117,6 +117,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       ],
       transfers: () => dataPlane,
       hasher: new FileHasher(pool),
+      isStore: (): boolean => session.isStore,
     });
     shares.folders = folders;
     const copies = new Copies([shareHolder(shares), folders.contents]);

@@ -2,7 +2,6 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { unanswered } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { copyLines } from '../common/only-copies.ts';
@@ -37,7 +36,7 @@ A stored group's files and earlier versions are available while members' compute
     const group_id = requireId('group', args.group_id);
     const changed =
       args.choice && (await this.ask('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
-    const { stored, was_stored, is_team } = await this.ask('list_members', { group_id });
+    const { stored, store_problem, was_stored, is_team } = await this.ask('list_members', { group_id });
     if (is_team === undefined) {
       const advice = withCommand('Update them, and restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
       throw new MtError('PROTOCOL_VERSION', 'The trackers or the daemon are too old for a store', advice);
@@ -49,23 +48,13 @@ A stored group's files and earlier versions are available while members' compute
       );
     const { only_copies: copies = [], unnamed } = changed || {};
     const lines = [
-      storedSentence(group_id, stored),
-      ...(stored === 'on' && !changed && !flags.json ? await this.#troubleOf(group_id) : []),
+      storedSentence(group_id, stored, store_problem),
       ...(was_stored ? ["The server's earlier copy stays until its operator deletes it."] : []),
       ...(copies.length > 0 ? ['Only that copy has these files:', ...copyLines(copies, 'which --json names')] : []),
       ...(unnamed ? [`  and ${unnamed} more`] : []),
     ];
-    this.answer({ group_id, ...changed, stored }, () => lines.join('\n'));
-  }
-
-  /** As the store has last reported it. */
-  async #troubleOf(group_id: string): Promise<string[]> {
-    const listed = await this.ask('list_computers', { group_id }).catch(unanswered);
-    const store = listed?.computers.find((one) => one.store);
-    if (listed === null || (store?.online && store.status === 'up_to_date')) return [];
-    if (store?.online && store.status === 'syncing') return ['It is still fetching some files.'];
-    const why =
-      store && !store.online ? 'is offline' : store?.status === 'missing' ? 'cannot find its directory' : 'lacks files';
-    return [`But its store ${why} now. If that lasts, tell the server's operator.`];
+    this.answer({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
+      lines.join('\n'),
+    );
   }
 }

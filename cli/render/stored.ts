@@ -1,7 +1,10 @@
 // Whether the server stores a group, in words.
-import type { Stored } from '../../codec/tracker/store-api.ts';
 
-export function storedSentence(groupId: string, stored: Stored): string {
+import { describeStoreProblem } from '../../codec/causes/store-problems.ts';
+import type { Stored, StoreProblem } from '../../codec/tracker/store-api.ts';
+
+export function storedSentence(groupId: string, stored: Stored, problem?: StoreProblem): string {
+  if (problem) return `Storing is turned on for ${groupId}. ${describeStoreProblem(problem).text}`;
   if (stored === 'on') return `The server stores ${groupId}.`;
   if (stored === 'off') return `The server does not store ${groupId}: its owner has turned that off.`;
   return `The server does not store ${groupId} yet. Its operator can change that; mt server status says how.`;

@@ -82,6 +82,7 @@ export const FOLDER_CAUSES = {
   in_use: problem(null, 'A program has it open for writing. It stays on this computer until that program closes it'),
   unpurged: problem(null, 'It was purged, and its copy in the archive is deleted as soon as it can be read and no program writes to it'),
   edited_at_keeper: problem('reveal', "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version"),
+  only_in_store: problem(null, 'The group does not have this version, which may be newer than a restored backup. Give the file to a member who publishes it, or move it out of the store'),
   lost_at_keeper: problem(null, (_, say) => `The group has lost this version, and this keeper's account may not publish it. It stays here. To rescue it, copy it into the folder of a member who may, or ask the owner to let this account edit${say(' (mt change_role, mt allow_edits)')}`),
   lost_in_archive: problem<'file'>(null, ({ file }) => `The group has lost a version of this path that this keeper has only in its archive. To rescue it, move ${file} into a folder that syncs. To give it up, delete it`),
   below_deferred: problem(null, (_, say) => `The group has a file with the name of its ${say('directory', 'folder')}. It is published in a conflict copy once this keeper has room for that file`),

@@ -10,7 +10,7 @@ import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
 import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
-import { storedSchema } from '../tracker/store-api.ts';
+import { storedSchema, storeProblemSchema } from '../tracker/store-api.ts';
 import {
   dialVerdictSchema,
   invitationRowSchema,
@@ -203,6 +203,7 @@ export const controlApi = {
           admin: v.optional(v.boolean()),
           /** Only for a team group. */
           stored: v.optional(storedSchema),
+          store_problem: v.optional(storeProblemSchema),
           display_name: optionalName,
           added: v.optional(additionSchema),
         }),
@@ -224,6 +225,7 @@ export const controlApi = {
       /** Every member may replace, restore and remove the group's files. */
       everyone_edits: v.optional(v.boolean()),
       stored: v.optional(storedSchema),
+      store_problem: v.optional(storeProblemSchema),
       /** Since rules 7. */
       is_team: v.optional(v.boolean()),
       /** The store no longer has a seat, but its directory of the group may remain. */

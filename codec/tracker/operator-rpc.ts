@@ -12,7 +12,7 @@ import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
 
 import { ofDisplayName } from './people-api.ts';
-import { storedSchema } from './store-api.ts';
+import { storedSchema, storeProblemSchema } from './store-api.ts';
 
 /** `app`: it has an authenticator app that counts. Without one, the role shows only the server's health. */
 export const roleSchema = v.strictObject({
@@ -46,6 +46,7 @@ export const groupRowSchema = v.strictObject({
   size: countSchema,
   /** Null for a group that is no team. */
   stored: v.nullable(storedSchema),
+  store_problem: v.optional(storeProblemSchema),
   /** How many of its current files the server has. Null without `mt server` and without a store. */
   on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
 });

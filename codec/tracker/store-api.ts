@@ -10,6 +10,13 @@ import { countSchema, idSchema } from '../ids.ts';
 export const storedSchema = v.picklist(['on', 'off', 'waiting']);
 export type Stored = v.InferOutput<typeof storedSchema>;
 
+/**
+ * Why the store cannot serve all of a group with `stored: on`. `missing`: its directory is gone. `attention`: its folder
+ * needs a person. `behind`: it lacks files, which it fetches while a computer that has them is online.
+ */
+export const storeProblemSchema = v.picklist(['offline', 'missing', 'attention', 'behind']);
+export type StoreProblem = v.InferOutput<typeof storeProblemSchema>;
+
 /** Marks the store among computers and seeders. */
 export const isStoreSchema = v.optional(v.literal(true));
 

@@ -43,7 +43,7 @@ import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
-import { storedSchema } from './store-api.ts';
+import { storedSchema, storeProblemSchema } from './store-api.ts';
 import { eventMethods, ofVersion } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
@@ -260,6 +260,7 @@ export const trackerApi = {
           added: v.optional(additionSchema),
           /** Only for a team group, since rules 7. */
           stored: v.optional(storedSchema),
+          store_problem: v.optional(storeProblemSchema),
         }),
       ),
     },
@@ -280,6 +281,7 @@ export const trackerApi = {
     /** Every member may replace, restore and remove its files. */
     everyone_edits: v.optional(v.boolean()),
     stored: v.optional(storedSchema),
+    store_problem: v.optional(storeProblemSchema),
     /** Since rules 7. */
     is_team: v.optional(v.boolean()),
     /** The store no longer has a seat, but its directory of the group may remain. */

@@ -1,5 +1,6 @@
 // Every group, with its size and whether the server has its files.
 import { useState } from 'preact/hooks';
+import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { OperatorGroup } from '../../../codec/tracker/operator-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
@@ -33,7 +34,7 @@ export function GroupsTab() {
 
 function GroupRow({ group }: { group: OperatorGroup }) {
   const { group_id, display_name, owner, members, files, size, stored, on_server } = group;
-  const isSafe = stored === 'on' && on_server === 'all';
+  const isSafe = stored === 'on' && on_server === 'all' && !group.store_problem;
   return (
     <li class="is-wrapping">
       <span class="name">
@@ -60,7 +61,8 @@ function GroupRow({ group }: { group: OperatorGroup }) {
   );
 }
 
-function describeStoring({ stored, on_server }: OperatorGroup): string {
+function describeStoring({ stored, on_server, store_problem }: OperatorGroup): string {
+  if (store_problem && store_problem !== 'behind') return `${describeStoreProblem(store_problem).title}.`;
   if (stored === 'on')
     return on_server === 'all'
       ? 'The server has all of its files.'

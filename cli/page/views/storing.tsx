@@ -1,5 +1,6 @@
 // The line that says whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
+import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { Stored } from '../../../codec/tracker/store-api.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { groupLabel, personName } from '../state/names.ts';
@@ -17,17 +18,19 @@ const MEANING: Readonly<Record<Stored, string>> = {
 
 export function StoringLine({ group, onClick }: { group: Group; onClick: () => void }) {
   if (group.stored === undefined) return null;
-  const isStored = group.stored === 'on';
+  const problem = group.store_problem && describeStoreProblem(group.store_problem);
+  const isStored = group.stored === 'on' && !problem;
   return (
     <button type="button" class={isStored ? 'link storing' : 'link storing is-missing'} onClick={onClick}>
       <Icon name={isStored ? 'cloud' : 'warning'} />
-      {isStored ? 'Stored on the server' : 'Not stored on the server'}
+      {isStored ? 'Stored on the server' : (problem?.title ?? 'Not stored on the server')}
     </button>
   );
 }
 
-function sentenceOf({ stored }: Group): string {
-  return stored === 'on' ? 'The server stores this group.' : 'The server does not store this group.';
+function describeStoring({ stored = 'waiting', store_problem }: Group): string {
+  if (store_problem) return `Storing is turned on. ${describeStoreProblem(store_problem).text}`;
+  return `The server ${stored === 'on' ? 'stores' : 'does not store'} this group. ${MEANING[stored] ?? MEANING.waiting}`;
 }
 
 export function StoringDialog({ group, onClose }: { group: Group; onClose: () => void }) {
@@ -52,9 +55,7 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
     });
   return (
     <Dialog title={`Storing ${groupLabel(group_id)}`} onClose={onClose}>
-      <p>
-        {sentenceOf(group)} {MEANING[stored] ?? MEANING.waiting}
-      </p>
+      <p>{describeStoring(group)}</p>
       {group.standing !== 'owner' ? (
         <p class="quiet">Only the owner, {personName(group.owner)}, can turn storing on or off.</p>
       ) : (

@@ -11,11 +11,13 @@ import { isPastDate } from '../model/clock.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { Group, Session, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { isFolderMissing } from '../tree/folders.ts';
 import { lastSeenOf } from './admin-queries.ts';
 import { computerRowsOf } from './computer-queries.ts';
 import { groupsOf, isOnServer } from './offboarding.ts';
 import type { PageParams } from './queries.ts';
 import type { IsServer } from './receivers.ts';
+import { storeProblemField } from './store-problem.ts';
 import { storedOf } from './store-queries.ts';
 import { fileTallies, sumOf } from './totals.ts';
 
@@ -84,7 +86,10 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
       state.sharerSets
         .get(sharers)
         .values()
-        .some(({ daemon, complete }) => complete && isOnServer(state, daemon, isServer ?? (() => false)));
+        .some(
+          ({ daemon, complete }) =>
+            complete && !isFolderMissing(daemon, group) && isOnServer(state, daemon, isServer ?? (() => false)),
+        );
     const there = tallies.filter(({ sharers }) => isThere(sharers)).length;
     // The server has all of an empty group if it would receive the first file.
     const isAll = there === tallies.length && (there > 0 || stored === 'on');
@@ -95,6 +100,7 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
       members: group.members.size,
       ...sumOf(tallies),
       stored,
+      ...storeProblemField(state, group),
       on_server: isServer === null && state.store === null ? null : isAll ? 'all' : there > 0 ? 'part' : 'none',
     };
   });

@@ -5,7 +5,7 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { Stored } from '../../../codec/tracker/store-api.ts';
+import type { Stored, StoreProblem } from '../../../codec/tracker/store-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
 import {
@@ -29,6 +29,7 @@ import type { State } from '../model/state.ts';
 import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
+import { storeProblemField } from './store-problem.ts';
 import { computersWith, onePerComputer, storedField } from './store-queries.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
@@ -59,6 +60,7 @@ export interface GroupRow extends GroupParams {
   readonly standing: GroupStanding;
   readonly admin?: boolean;
   readonly stored?: Stored;
+  readonly store_problem?: StoreProblem;
   readonly display_name?: string;
   readonly added?: Addition;
 }
@@ -78,6 +80,7 @@ export function listGroups(state: State, actor: Actor, { after, limit: asked }: 
         ...state.displayNames.field('group', group.id),
         ...additionOf(state, group.members.get(user.id)),
         ...storedField(state, group),
+        ...(group.members.get(user.id) && storeProblemField(state, group)),
       }),
     ),
     next: nextOf(groups, limit, (group) => group.id),
@@ -106,6 +109,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     created_at: group.createdAt,
     everyone_edits: group.everyoneEdits,
     ...storedField(state, group),
+    ...storeProblemField(state, group),
     ...(state.version >= RULES_SINCE.store && { is_team: group.tree?.team ?? false }),
     ...(group.storeChoice?.isAdmitted && group.storeMember === null && { was_stored: true as const }),
     next: nextOf(members, limit, ({ user }) => user.id),

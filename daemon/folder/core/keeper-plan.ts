@@ -65,6 +65,8 @@ export interface Plan<C extends Content> {
   readonly short: number;
   /** Wanted current versions that no online daemon has. */
   readonly sourceless: number;
+  /** Likewise for retired versions. */
+  readonly retiredSourceless: number;
   /** Only with `neighbours`. */
   readonly share?: Share;
 }
@@ -87,7 +89,7 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
   const { contents, options, usedBytes, nowMs, salt, neighbours, deficitBytes = 0 } = input;
   const isSpare = (content: C): boolean =>
     !content.isCurrent && !content.inSnapshot && nowMs - content.retiredAtMs! > PROTECTED_MS;
-  const isRetained = retention(contents, options, nowMs);
+  const isRetained = retention(contents, options, nowMs, neighbours !== undefined);
   const isWanted = (content: C): boolean =>
     content.isCurrent ? options.copies === null || content.keepers < options.copies : isRetained(content);
   const cancel = contents.filter((content) => content.here === 'fetching' && !isWanted(content));
@@ -116,7 +118,8 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
     fetch.push(content);
   }
   const evict = [...expired.map((content) => ({ content, others: 0, isExpired: true as const })), ...budget.evictions];
-  const plan = { fetch, evict, cancel: [...cancel, ...stopped], short: short.length, sourceless };
+  const retiredSourceless = wanted.length - current.length - retired.length;
+  const plan = { fetch, evict, cancel: [...cancel, ...stopped], short: short.length, sourceless, retiredSourceless };
   if (!neighbours) return plan;
   const spare = budget.evictable.filter(isSpare).map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: costOf(one) }));
   const ownBytes = budget.freeBytes + totalCost(budget.evictable) - deficitBytes;
@@ -136,6 +139,7 @@ function retention(
   contents: readonly Content[],
   { versions }: KeepOptions,
   nowMs: number,
+  isStore: boolean,
 ): (content: Content) => boolean {
   /** For each current file, the oldest version that `--versions` covers. */
   const firstKept = new Map<string, number>();
@@ -148,8 +152,9 @@ function retention(
     if (inSnapshot) return true;
     if (version >= (firstKept.get(fileName) ?? Number.POSITIVE_INFINITY)) return true;
     if (retiredAtMs === null || nowMs - retiredAtMs > RETIRED_MS) return false;
-    // A version is fetched only if the loss of one computer would destroy it.
-    return here !== null || copies < OTHERS_MIN;
+    // The store must serve a version while every other computer is off. Other keepers fetch it only if the loss of one
+    // computer would destroy it.
+    return isStore || here !== null || copies < OTHERS_MIN;
   };
 }
 

@@ -67,6 +67,8 @@ export interface RuleSources {
   readonly data?: readonly string[] | undefined;
   /** False: a watch with --no-subdirectories. */
   readonly isDeep: boolean;
+  /** The store applies none of the group's rules, because a rule leaves published files in the group. */
+  readonly isStore?: boolean | undefined;
 }
 
 /** A rule that matches a path. The source decides who can lift it. */
@@ -97,7 +99,8 @@ export class IgnoreRules {
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
   readonly #directories = new Map<string, Verdict>();
 
-  constructor(sources: RuleSources) {
+  constructor(given: RuleSources) {
+    const sources = given.isStore ? { ...given, group: [], kept: [] } : given;
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
       patterns.map((pattern) => ({ pattern, source }));
     const group = sources.group.filter((pattern) => pattern !== GITIGNORE_DIRECTIVE);

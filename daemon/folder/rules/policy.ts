@@ -8,7 +8,7 @@ import { isOsMetadata, isSame, type Remote, type Row } from '../core/entries.ts'
 import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
 import { GITIGNORE } from './gitignore.ts';
-import { IgnoreRules, type Rules } from './ignore.ts';
+import { IgnoreRules, isJunkName, type Rules } from './ignore.ts';
 import type { KeptRules } from './kept-rules.ts';
 import type { FolderSettings } from './settings.ts';
 
@@ -24,12 +24,12 @@ export interface Quota {
 }
 
 export function rulesOf(
-  { record, nested, data }: FolderSettings,
+  { record, nested, data, isStore }: FolderSettings,
   group: Pick<GroupSettings, 'team' | 'rules'>,
   kept?: KeptRules,
 ): IgnoreRules {
   const { mode, localRules: local, isDeep } = record;
-  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, kept, nested, data, isDeep });
+  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, kept, nested, data, isDeep, isStore });
 }
 
 export function policyOf(
@@ -63,6 +63,7 @@ export function policyOf(
     isSelected: selects,
     want: (row) => (isWanted(row) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
     isReader,
+    reportsUnlisted: (path) => settings.isStore === true && !isJunkName(lastName(path), false),
     lockedBy,
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
     // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete them for everybody.

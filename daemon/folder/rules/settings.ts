@@ -46,6 +46,8 @@ export interface FolderSettings {
   readonly nested: readonly string[];
   /** The directories with the daemon's own data; '' if the folder is one. */
   readonly data?: readonly string[];
+  /** The daemon is logged in as the server's store. */
+  readonly isStore?: boolean;
 }
 
 /** A file in a watched directory whose share a user ended in release 0.2.0. */

@@ -49,6 +49,7 @@ export interface FoldersParts {
   readonly shares: Shares;
   readonly transfers: () => FolderTransfers & ProofTransfers;
   readonly hasher: FileHasher;
+  readonly isStore: () => boolean;
   readonly log: Logger;
 }
 
@@ -299,7 +300,12 @@ export class Folders implements FolderPort {
   }
 
   #settingsOf(record: FolderRecord, records: readonly FolderRecord[]): FolderSettings {
-    return { record, nested: nestedIn(record, records), data: this.dataIn(record.path) };
+    return {
+      record,
+      nested: nestedIn(record, records),
+      data: this.dataIn(record.path),
+      isStore: this.#parts.isStore(),
+    };
   }
 
   #allRecords(): FolderRecord[] {

@@ -15,7 +15,16 @@ export type ReadParams<M extends keyof TrackerApi> = Omit<
 /** The rows in an answer with this result. */
 export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K] : never }[Exclude<
   keyof R,
-  'next' | 'head' | 'columns' | 'created_at' | 'everyone_edits' | 'history_since' | 'stored' | 'is_team' | 'was_stored'
+  | 'next'
+  | 'head'
+  | 'columns'
+  | 'created_at'
+  | 'everyone_edits'
+  | 'history_since'
+  | 'stored'
+  | 'store_problem'
+  | 'is_team'
+  | 'was_stored'
 >];
 
 /**

@@ -163,7 +163,7 @@ export class Computer {
     });
     running.trackers = sim.trackers.portFor(this, process);
     running.engine = new Engine(
-      { record: this.record, nested: [] },
+      { record: this.record, nested: [], isStore: this.isStore },
       {
         database: this.#databases.at(-1)!,
         disk: running.disk,
@@ -245,7 +245,7 @@ export class Computer {
   configure(change: Partial<FolderRecord>, isNamed = false): boolean {
     const record = { ...this.record, selection: this.selection, ...change };
     return this.command(async (engine) => {
-      await engine.configure({ record, nested: [] }, isNamed);
+      await engine.configure({ record, nested: [], isStore: this.isStore }, isNamed);
       if (this.engine === engine) this.record = record;
     });
   }

@@ -16,6 +16,7 @@ import { logIn, removePath, retire } from './people.ts';
 import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
+import { STORE_FAULTS } from './store.ts';
 import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
 
 type Fault = (sim: Sim, computer: Computer) => unknown;
@@ -155,6 +156,7 @@ export const FAULTS = {
     sim.deletions.cancel((deletion) => deletion.computer === computer && !isSelected(deletion.path, selection));
     return computer.configure({ selection }) && JSON.stringify(selection);
   },
+  ...STORE_FAULTS,
   freeFile,
   stopShare,
   pause: (_, computer) =>

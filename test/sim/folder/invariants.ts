@@ -1,5 +1,6 @@
 // Checks a world that has come to rest against the invariants in docs/folder-rules.md.
 import { checkPast } from '../../../cluster/state/queries/tree-queries.ts';
+import { hasCause } from '../../../codec/causes/causes.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
@@ -111,7 +112,8 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     // Its only holder has renamed it, and may not publish the new name.
     if (problem?.code === 'NO_SEEDERS' && awaitsPerson(path)) return false;
     // A keeper's disk was restored from a backup that is newer than that of the restored trackers.
-    if (problem?.cause === 'edited_at_keeper' && isUnknownBackup(sim, computer, path, local!.content)) return false;
+    if (hasCause(problem, 'edited_at_keeper', 'only_in_store') && isUnknownBackup(sim, computer, path, local!.content))
+      return false;
     // A keeper has no default rules, so even a file manager's file is in the way of a bundle there.
     const names = [...(computer.fs.find(path)?.children.keys() ?? [])];
     if (problem?.cause === 'edited_at_keeper' && remote?.kind === 'bundle' && names.join() === IGNORED_NAME)

@@ -2,6 +2,7 @@
 import type { Mode } from '../../../daemon/folder/core/steps.ts';
 import { Prng } from '../cluster/prng.ts';
 import type { FAULTS } from './faults.ts';
+import { LATE_STORE_FROM_SEED, lateStoreScenarioOf } from './store.ts';
 import type { USER_ACTIONS } from './users.ts';
 
 /** Actions that take time: run.ts plays them. */
@@ -226,10 +227,13 @@ export const RANGES = [
   ABSENCES_FROM_SEED,
   WRITERS_FROM_SEED,
   STORE_FROM_SEED,
+  LATE_STORE_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
   if (seed >= STORE_FROM_SEED && seed < STORE_FROM_SEED + 1_000_000) return storeScenarioOf(seed);
+  if (seed >= LATE_STORE_FROM_SEED && seed < LATE_STORE_FROM_SEED + 1_000_000)
+    return lateStoreScenarioOf(seed, themedScenarioOf(seed));
   if (seed >= WRITERS_FROM_SEED && seed < WRITERS_FROM_SEED + 1_000_000) return writerScenarioOf(seed);
   if (seed >= ABSENCES_FROM_SEED && seed < ABSENCES_FROM_SEED + 1_000_000) return absenceScenarioOf(seed);
   if (seed >= ENDINGS_FROM_SEED && seed < ENDINGS_FROM_SEED + 1_000_000) return endingScenarioOf(seed);

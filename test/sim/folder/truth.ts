@@ -9,6 +9,7 @@ import { groupPicture, pictureOf, requireCopies } from './invariants.ts';
 import { hashOf } from './ledger.ts';
 import { hasAccess } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
+import { checkStore } from './store.ts';
 import { BAD_NAME, visibleEntries } from './users.ts';
 
 export async function checkTruth(sim: Sim): Promise<void> {
@@ -40,6 +41,7 @@ export async function checkTruth(sim: Sim): Promise<void> {
     if ((seen !== undefined && stateOfDevice(seen, trackers.revision) === 'up_to_date') !== (status === 'up_to_date'))
       throw new Violation(`invariant 6: ${name} is ${status}, and the others see ${JSON.stringify({ seen, details })}`);
   }
+  checkStore(sim);
   const [first] = members;
   if (!first || !(await waits(sim, first))) return;
   const listed = members.filter(({ name }) =>

@@ -38,6 +38,8 @@ const PAUSE_MS_MIN = 200;
 const IDLE_MS = 10 * 60_000;
 /** A plan reads the whole group. One that nothing waits for follows the last one no sooner than this. */
 const ROUTINE_PAUSE = { msPerVersion: 500, maxMs: 60 * 60_000 };
+/** The pause is this much shorter while the store lacks retired versions, whose holder may be online only briefly. */
+const LACKING_PAUSE_SHARE = 1 / 20;
 /** A listing of a large group is repeated for a retry only after this many pauses. */
 const RETRY_PAUSES = 10;
 /** How long a measurement of the free disk space is used for one revision. */
@@ -72,6 +74,8 @@ export class Keeper {
   #bytesWhenFull = 0;
   /** The end of ROUTINE_PAUSE. */
   #routineAtMs = 0;
+  /** The store wants retired versions that no online daemon has. */
+  #lacksRetired = false;
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
   constructor(parts: Parts, tasks: TaskQueue, isMoving: () => boolean) {
@@ -83,7 +87,8 @@ export class Keeper {
     this.#admissions = new Admissions({
       isLimited: () => this.#isLimited(),
       onDeferred: () => this.#request(),
-      isBehind: () => this.#isBehind(),
+      // Whoever waits for the store also waits for the retired versions that it can fetch now.
+      isBehind: () => this.#isBehind() || (this.#space.settings.isStore === true && this.isBusy),
       lack: () => this.#lack(),
     });
     this.#archiveFetcher = new ArchiveFetcher(parts, tasks, (item, error) => this.#onFetched(item, error));
@@ -119,13 +124,13 @@ export class Keeper {
 
   /** Copies were made or lost, or a daemon came or went. */
   onSources(): void {
-    const isUrgent = this.#hasLimits() || this.shortfall.short + this.shortfall.sourceless > 0;
+    const isUrgent = this.#hasLimits() || this.#lacksRetired || this.shortfall.short + this.shortfall.sourceless > 0;
     if (isKeeper(this.#space.record)) this.#schedule.within(isUrgent ? 0 : AFTER_CHANGE_MS);
   }
 
-  /** Plans again if files were left out, since space may have been freed. */
+  /** Plans again if files were left out, since space may have been freed. The store looks for missed versions too. */
   hurry(): void {
-    if (this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
+    if (this.#space.settings.isStore || this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
   }
 
   afterRound(): void {
@@ -153,8 +158,8 @@ export class Keeper {
 
   /** The store's folders share one. */
   get #sharedDisk(): SharedDisk | undefined {
-    const { record, ports } = this.#space;
-    return record.isArrived && record.mode === 'receive' && !this.#hasLimits() ? ports.sharedDisk : undefined;
+    const { settings, ports } = this.#space;
+    return settings.isStore && !this.#hasLimits() ? ports.sharedDisk : undefined;
   }
 
   #isLimited(): boolean {
@@ -243,8 +248,8 @@ export class Keeper {
     this.#planned = requested;
     this.#space.wake();
     this.#followUpCount = 0;
-    this.#routineAtMs =
-      clock.monotonicMs() + Math.min(ROUTINE_PAUSE.maxMs, listing.length * ROUTINE_PAUSE.msPerVersion);
+    const routineMs = Math.min(ROUTINE_PAUSE.maxMs, listing.length * ROUTINE_PAUSE.msPerVersion);
+    this.#routineAtMs = clock.monotonicMs() + routineMs * (this.#lacksRetired ? LACKING_PAUSE_SHARE : 1);
     return this.#isWaiting() ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
   }
 
@@ -276,6 +281,7 @@ export class Keeper {
       salt: Number.parseInt(record.id.slice(0, 8), 16),
       ...(sharedDisk && { neighbours: sharedDisk.take(this.#tenant), deficitBytes: deficitOf(disk) }),
     });
+    this.#lacksRetired = sharedDisk !== undefined && plan.retiredSourceless > 0;
     if (plan.share) sharedDisk!.ask(this.#tenant, plan.share);
     const evictedBytes = await this.#evictArchived(plan).finally(() => sharedDisk?.done(this.#tenant));
     const cancelled = new Set(plan.cancel);
