@@ -28,10 +28,12 @@ export async function serveAsStore(context: ControlContext, directory: string, l
       while (session.isStore) await nextTick(CHECK_MS, signal);
       tellSupervisor({ store_problem: LOGGED_OUT });
     } catch (thrown) {
-      const { message, code } = toMtError(thrown);
+      const error = toMtError(thrown);
+      const { message, code } = error;
       const problem = `It cannot ${session.isStore ? `use ${directory}` : 'log in'}: ${message}.`;
       log.warn({ code }, problem);
-      tellSupervisor({ store_problem: problem });
+      const isRefused = session.isStore && top.setting?.namedPath !== directory;
+      tellSupervisor({ store_problem: problem, ...(isRefused && { store_refusal: error.toWire() }) });
       await sleep(backoffMs(RETRY, failureCount++), null, { ref: false });
     }
   }

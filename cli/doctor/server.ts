@@ -19,6 +19,7 @@ const CHECK_OF: Readonly<Record<string, string>> = {
   BACKUP: 'backup',
   NOT_STORED: 'store',
   STORED_TWICE: 'store',
+  STORE_UNLISTED: 'store',
   STORE_LEFTOVER: 'store',
 };
 

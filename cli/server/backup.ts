@@ -19,6 +19,7 @@ import { markerError } from './backup-marker.ts';
 import { newestBackups } from './backup-names.ts';
 import type { ServerOptions } from './documents.ts';
 import { defaultGatewayDir, readDocument, storedOptions, writeDocument } from './files.ts';
+import { offsiteSteps, storeSteps } from './restore-steps.ts';
 import { runMt } from './run-mt.ts';
 import { STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
 
@@ -56,11 +57,13 @@ export async function writeServerBackup(file: string, daemon: DaemonFacts | null
     return [name, explaining(`${path} cannot be read`, () => readFileSync(path, 'utf8'))];
   });
   const options = storedOptions() ?? {};
+  const storeDirectory = storeDirectoryOf(options);
   const server: ServerBackup = {
     options,
     certificates: Object.fromEntries(certificates),
     computers: keysIn(daemon?.data_dir ?? defaultPeerDir(process.env), gatewayDir, storeDataDir()),
-    ...(storeDirectoryOf(options) !== null && { has_store: true }),
+    ...(storeDirectory !== null && { has_store: true, store_directory: storeDirectory }),
+    offsite: offsiteOptions(),
     user_id: daemon?.user_id ?? null,
     folders,
   };
@@ -68,6 +71,13 @@ export async function writeServerBackup(file: string, daemon: DaemonFacts | null
   const words = ['trackerd', 'backup', file, '--with-key', '--server'];
   const { last_index } = await runMt<{ last_index: number }>(words, { input: JSON.stringify(server), signal });
   return { file, last_index, last_backup_at: at };
+}
+
+function offsiteOptions(): ServerBackup['offsite'] {
+  const settings = readDocument('offsite');
+  if (!settings?.started_at) return readDocument('offsite-restored');
+  const { variables, keep, limit, ping } = settings;
+  return { repository: variables.RESTIC_REPOSITORY!, keep, limit, ping };
 }
 
 /** By group, the steps for a synced or kept folder whose files are on this computer already. */
@@ -85,27 +95,24 @@ interface Restored {
 
 /** What an off-site restore has put on this computer. */
 interface RestoredFiles {
-  readonly folderSteps?: FolderSteps;
+  readonly folderSteps: FolderSteps;
   /** It has the store's groups. */
   readonly storeDirectory?: string | undefined;
 }
 
 /** @param file absolute. @param daemon one that already runs on this computer. @throws MtError */
-export async function restoreServer(
-  file: string,
-  daemon: DaemonFacts | null,
-  { folderSteps = new Map(), storeDirectory }: RestoredFiles = {},
-) {
+export async function restoreServer(file: string, daemon: DaemonFacts | null, files?: RestoredFiles) {
   requireNoServerData();
   refuseDirectory(file);
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
   const restored = await runMt<Restored>(['trackerd', 'restore', file, `--server=${here.join()}`]);
   const { options: saved = {}, certificates = {} } = restored.server ?? {};
   const options = Object.fromEntries(Object.entries(saved).filter(([name]) => !NOT_RESTORED.includes(name)));
-  if (storeDirectory) options.store = storeDirectory;
+  if (files?.storeDirectory) options.store = files.storeDirectory;
   try {
     writeDocument('options', options);
     if (restored.server?.has_store) writeDocument('store', {});
+    if (restored.server?.offsite) writeDocument('offsite-restored', restored.server.offsite);
     explaining(`The certificate cannot be written to ${defaultGatewayDir()}`, () => {
       makePrivateDirectory(defaultGatewayDir());
       for (const name of GATEWAY_CERTIFICATE_FILES.filter((name) => name in certificates))
@@ -119,7 +126,7 @@ export async function restoreServer(
       `Correct that, delete ${ownTrackerDir(process.env)}, and restore again.`,
     );
   }
-  const steps = remainingSteps(restored, options, daemon, folderSteps);
+  const steps = remainingSteps(restored, options, daemon, files);
   const { counts, alone, suspended_links, warning } = restored;
   const text = [
     ...(warning ? [warning] : []),
@@ -157,7 +164,7 @@ function remainingSteps(
   { server, alone, suspended_links }: Restored,
   options: ServerOptions,
   here: DaemonFacts | null,
-  folderSteps: FolderSteps,
+  files: RestoredFiles | undefined,
 ): string[] {
   const address = orNull(() => readFileSync(ownTrackerInfo(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
   const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
@@ -167,18 +174,21 @@ function remainingSteps(
   const isNew = ({ group_id }: { group_id: string }): boolean =>
     !here?.folders.some((one) => one.group_id === group_id);
   const stepsOf = (folder: ServerBackup['folders'][number]): readonly string[] =>
-    (folder.mode !== 'send' && folderSteps.get(folder.group_id)) || (isNew(folder) ? [folderCommand(folder)] : []);
+    (folder.mode !== 'send' && files?.folderSteps.get(folder.group_id)) ||
+    (isNew(folder) ? [folderCommand(folder)] : []);
   return [
     `Keep the old server off. ${name && !/^[\d.]+$|^\[/.test(String(name)) ? `Point ${name} to this computer, or give` : 'Give'} this computer the address at which members look for the tracker: ${address}. With another address, each member runs mt join with a new code, and old links work only with the new address in them.`,
     ...missing.map(
       (option) =>
         `Provide ${options[option]}${option === 'backup' ? ' (mt server mark makes it)' : ''}, or add another --${option} or --unset ${option === 'key' ? 'cert' : option} to mt server start.`,
     ),
+    ...(server ? storeSteps(server, storeDirectoryOf(options), files?.storeDirectory !== undefined) : []),
     `mt server start${server ? '' : ', with the options that the gateway had: this backup has none'}`,
     ...(here?.user_id ? [] : [`mt login ${server?.user_id ?? '<user_id>'}`]),
     ...(server?.folders.length || server?.has_store
       ? server.folders.flatMap(stepsOf)
       : ['mt sync <group_id> <directory>, for each group whose files this computer should have']),
+    ...(server && !files ? offsiteSteps(server) : []),
     ...(server && alone
       ? []
       : ['Retire the old server, so that nobody waits for it: mt computers --forget <computer>']),

@@ -1,6 +1,7 @@
 // The server's JSON files: the schema of each, and what to do if it is damaged. files.ts reads and writes them.
 // Files of earlier releases must still pass, so a new field is optional. Unknown fields pass too, and are kept.
 import * as v from 'valibot';
+import { offsiteOptionsSchema } from '../../codec/control/server-backup.ts';
 import { offsiteRecordSchema, offsiteSettingsSchema } from './offsite-state.ts';
 import { type Outcome, RESTART, storedErrorSchema } from './status.ts';
 
@@ -62,6 +63,8 @@ export const DOCUMENTS = {
   /** It exists while this server has a store: from its founding or a `--store DIR`, until `--store off`. */
   store: markerSchema,
   offsite: offsiteSettingsSchema,
+  /** The options of the server that this one replaces, from a restore until `mt offsite start` or `stop`. */
+  'offsite-restored': offsiteOptionsSchema,
   'offsite-record': offsiteRecordSchema,
   /** The last change of access since `mt offsite start`. */
   'offsite-due': timeSchema,

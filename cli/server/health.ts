@@ -27,7 +27,10 @@ export class HealthReader {
     const { version, disk_free, disk_size, certificate_until, last_backup_at, store, offsite } = status;
     const warnings = [...status.warnings, ...(known ?? [])]
       .slice(0, WARNINGS_REPORTED_MAX)
-      .map((warning) => ({ ...warning, message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed() }));
+      .map(({ files: _files, ...warning }) => ({
+        ...warning,
+        message: warning.message.slice(0, WARNING_LENGTH_MAX).toWellFormed(),
+      }));
     return {
       at,
       version,

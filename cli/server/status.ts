@@ -40,6 +40,8 @@ export interface ServerWarning {
   readonly message: string;
   /** It usually ends by itself. */
   readonly is_passing?: true;
+  /** The first paths that it concerns. Only a shell on the server shows them, since operators need not be members. */
+  readonly files?: readonly string[];
 }
 
 export interface ServerStatus {

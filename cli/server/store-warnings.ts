@@ -1,9 +1,12 @@
 // Compares the team groups with what this computer has of them. Invariant: a group that the server lacks always has a warning, unless its
 // owner has declined. The supervisor itself warns while the store does not run.
+
+import { join } from 'node:path';
 import { causeOf, hasCause } from '../../codec/causes/causes.ts';
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { TeamGroups } from '../../codec/control/supervision.ts';
 import type { StoreStatus as Shown } from '../../codec/control/top-folder-api.ts';
+import type { Reason } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { ControlClient } from '../client/control-client.ts';
@@ -60,6 +63,7 @@ export function storeWarnings(facts: StoreFacts): ServerWarning[] {
   return [
     ...(waiting.length > 0 ? [notStored(aboutWaiting(waiting, store !== null))] : []),
     ...troublesOf(facts),
+    ...(shown?.groups ?? []).flatMap((group) => unlistedWarning(group, facts.socket) ?? []),
     ...twice.map(({ group_id, path, mode }) => ({
       code: 'STORED_TWICE',
       message: `The files of ${group_id} are on this computer twice: in the store, and in ${path}. If you do not work in that folder, run mt ${mode === 'receive' ? 'unkeep' : 'unsync'} ${group_id} once the store has them. Its earlier versions go when you delete it.`,
@@ -90,6 +94,21 @@ function aboutWaiting(ids: readonly string[], hasStore: boolean): string {
     ? `To store ${ids.length === 1 ? 'it' : 'one'}: mt trackerd groups store ${ids.length === 1 ? ids[0] : '<group_id>'}`
     : `It has no store. To give it one: ${RESTART} --store DIR`;
   return `The server does not store ${namesOf(ids)}, so new off-site copies lack ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
+}
+
+/** Reports the files that the store has and the group does not list, as after a restore from an older backup. */
+function unlistedWarning({ group_id, folder }: Shown['groups'][number], socket: string): ServerWarning | null {
+  const files = folder?.troubles.filter(isUnlisted).map(({ file }) => join(folder.path, file!)) ?? [];
+  if (files.length === 0) return null;
+  return {
+    code: 'STORE_UNLISTED',
+    message: `The store has ${plural(files.length, 'file')} of ${group_id} that members cannot get, probably from after the restored backup. It may have the only copy. Give each to a member who publishes it again, or move it out of ${folder!.path}. To list them: mt sync ${group_id} --socket ${shellWord(socket)}`,
+    files: files.slice(0, LISTED_MAX),
+  };
+}
+
+function isUnlisted(trouble: Reason): boolean {
+  return hasCause(trouble, 'only_in_store');
 }
 
 function notStored(message: string): ServerWarning {
@@ -140,17 +159,22 @@ function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWar
 }
 
 /** What does not end by itself. It names no file, because operators who are no members read it. */
-function problemOf({ group_id, folder, error }: Shown['groups'][number], socket: string): string | null {
+function problemOf(
+  { group_id, folder, error, has_unstorable }: Shown['groups'][number],
+  socket: string,
+): string | null {
   if (error) return `The store cannot keep ${group_id}. ${sentenceOf(error)}`;
-  const troubles = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting') ?? [];
+  const troubles = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
   const [first] = troubles;
+  if (first === undefined && has_unstorable)
+    return `The store lacks files of ${group_id} whose paths never sync, such as those in .git. A member must rename or remove them.`;
   if (first === undefined) return null;
   if (first.file === null) return `The store cannot keep ${group_id}. ${first.message}`;
   return `The store has problems with ${plural(troubles.length, 'file')} of ${group_id}. See them: mt sync ${group_id} --socket ${shellWord(socket)}`;
 }
 
 function isBehind({ folder }: Shown['groups'][number]): boolean {
-  return folder === null || folder.missing > 0 || folder.troubles.length > 0;
+  return folder === null || folder.missing > 0 || !folder.troubles.every(isUnlisted);
 }
 
 function namesOf(ids: readonly string[]): string {

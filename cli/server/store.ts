@@ -62,6 +62,7 @@ export class Store {
   readonly #firstOutcome = Promise.withResolvers<void>();
   /** Of the process that runs now. */
   #problem: string | null = STARTING;
+  #refusal: Report['store_refusal'];
 
   constructor(spec: StoreSpec) {
     const { directory, socket, env, isForeground } = spec;
@@ -84,6 +85,14 @@ export class Store {
     if (this.#program.status.state !== 'running') return;
     const { signal } = this.#stopping;
     await Promise.race([this.#firstOutcome.promise, sleep(START_MS_MAX, null, { signal }).catch(() => {})]);
+  }
+
+  /** As `start`, in another directory than before. @throws MtError if the store refuses to move there. */
+  async startElsewhere(busyUntilMs: number): Promise<void> {
+    await this.start(busyUntilMs);
+    if (!this.#refusal) return;
+    const { code, message, suggestion } = MtError.fromWire(this.#refusal);
+    throw new MtError(code, `The server was not started. ${message}`, suggestion);
   }
 
   stop(): Promise<void> {
@@ -111,10 +120,11 @@ export class Store {
     return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
   }
 
-  #onReport({ ready, store_problem }: Report): void {
+  #onReport({ ready, store_problem, store_refusal }: Report): void {
     if (ready) this.#problem = STARTING;
     if (store_problem === undefined) return;
     this.#problem = store_problem;
+    this.#refusal = store_refusal;
     this.#firstOutcome.resolve();
   }
 

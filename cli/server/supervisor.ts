@@ -137,11 +137,14 @@ export class Supervisor {
       throw explainedFailure(error, 'gateway', readDocument('options') ?? {});
     });
     await start(daemon);
+    // A directory that the store refuses must not become a stored option.
+    const isStoreMoving = this.#last !== null && this.#options.store !== readDocument('options')?.store;
+    if (isStoreMoving && !this.#stopped) await this.#store?.startElsewhere(busyUntilMs);
     writeDocument('options', this.#options);
     this.#isStored = true;
     this.#noteLastStart();
     removeDocument('failure');
-    if (!this.#stopped) await this.#store?.start(busyUntilMs);
+    if (!isStoreMoving && !this.#stopped) await this.#store?.start(busyUntilMs);
     if (this.#stopped) return;
     this.#backups?.start(seriesOf(this.#reported.cluster_id!));
     this.#offsite.start();

@@ -14,6 +14,7 @@ const KINDS: Readonly<Record<string, WarningKind>> = {
   NOT_STORED: { title: 'The server lacks a group or some of its files' },
   STORED_TWICE: { title: 'The server has a group’s files twice' },
   STORE_LEFTOVER: { title: 'The server has files of a group that it no longer stores' },
+  STORE_UNLISTED: { title: 'The server has files that their group has lost' },
   LOW_DISK: { title: 'The server’s disk is almost full' },
   FOLDER_FULL: { title: 'The server’s disk is full' },
   CERTIFICATE: { title: 'The server’s certificate needs attention' },

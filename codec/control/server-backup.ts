@@ -2,6 +2,14 @@
 import * as v from 'valibot';
 import { fingerprintSchema, idSchema } from '../ids.ts';
 
+/** The options of `mt offsite start`. The password and the keys are only in the recovery file. */
+export const offsiteOptionsSchema = v.object({
+  repository: v.string(),
+  keep: v.nullable(v.number()),
+  limit: v.number(),
+  ping: v.nullable(v.string()),
+});
+
 export const serverBackupSchema = v.object({
   /** The options of `mt server start`, by name. */
   options: v.record(v.string(), v.union([v.string(), v.literal(true)])),
@@ -10,6 +18,9 @@ export const serverBackupSchema = v.object({
   /** The keys of the server's daemon, gateway and store, which a restore retires. */
   computers: v.array(fingerprintSchema),
   has_store: v.optional(v.boolean()),
+  store_directory: v.optional(v.string()),
+  /** Null if the server made no off-site copies; absent before release 0.8.0. */
+  offsite: v.optional(v.nullable(offsiteOptionsSchema)),
   /** The daemon's user and folders, which a restore names in its remaining steps. */
   user_id: v.nullable(idSchema),
   folders: v.array(v.object({ group_id: idSchema, path: v.string(), mode: v.string() })),

@@ -68,6 +68,8 @@ export interface Report {
   readonly question?: keyof Questions;
   /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
   readonly store_problem?: string | null;
+  /** With it: why the store does not move to its new directory. */
+  readonly store_refusal?: ErrorWire;
   /** Why the program is about to exit. A crash reports nothing. */
   readonly failure?: ErrorWire;
 }

@@ -52,6 +52,10 @@ const storeSchema = v.strictObject({
       ...groupFields,
       size: countSchema,
       folder: v.nullable(folderRowSchema),
+      /** The directory that has its files until a move is done. */
+      moving_from: v.optional(v.string()),
+      /** It lacks a file whose path no folder takes, such as one in `.git`. */
+      has_unstorable: v.optional(v.boolean()),
       error: v.nullable(errorWireSchema),
     }),
   ),

@@ -1,5 +1,5 @@
 import { OffsiteCommand } from '../../common/offsite-command.ts';
-import { readIntact, writeDocument } from '../../server/files.ts';
+import { readIntact, removeDocument, writeDocument } from '../../server/files.ts';
 import { ownSeries } from '../../server/offsite/record.ts';
 import { offsiteStatus } from '../../server/offsite/status.ts';
 
@@ -14,6 +14,7 @@ export default class OffsiteStop extends OffsiteCommand {
     const settings = readIntact('offsite');
     const stopped = Boolean(settings?.started_at);
     if (settings) writeDocument('offsite', { ...settings, started_at: null });
+    removeDocument('offsite-restored');
     const sentence = stopped
       ? 'The server makes no more off-site copies. Those that exist stay.'
       : 'This server makes no off-site copies.';

@@ -2,6 +2,8 @@ import * as Args from '@oclif/core/args';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { NO_AT_LOGIN, ServerCommand } from '../../common/server-command.ts';
 import { backUpServer } from '../../server/backup.ts';
+import { storedOptions } from '../../server/files.ts';
+import { storeDirectoryOf } from '../../server/store.ts';
 
 export default class ServerBackup extends ServerCommand {
   static override description = `Writes one file from which a lost server can be replaced.
@@ -26,10 +28,14 @@ It has the accounts, groups and names of files, and no file's content. It contai
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ServerBackup);
     const made = await backUpServer(this.absolutePath(args.file), await this.daemon(), this.signal);
+    const store = storeDirectoryOf(storedOptions() ?? {});
     const lines = [
       `Wrote and verified ${made.file}. It has the accounts, groups and names of files, and no file's content.`,
       'It contains the cluster key. Keep it secret, and on another computer.',
       `To replace a lost server: mt server restore ${shellWord(args.file)}`,
+      ...(store
+        ? [`To move this server, stop it before the backup, and take the store's files along too: ${store}`]
+        : []),
     ];
     this.done(made, lines.join('\n'));
   }

@@ -78,7 +78,10 @@ function statusText(status: FullStatus): string {
     ['options', options.join(' ') || 'none'],
     ['at login', serverStartsAtLogin() ? 'starts' : 'does not start (mt server start --at-login)'],
     ['logs', `${serverDir()}, or stderr with --foreground`],
-    ...furtherWarnings(status).map(({ message }) => ['warning', message] as const),
+    ...furtherWarnings(status).flatMap(({ message, files = [] }) => [
+      ['warning', message] as const,
+      ...files.map((path) => ['file', path] as const),
+    ]),
   ]);
 }
 

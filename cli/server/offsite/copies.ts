@@ -29,6 +29,8 @@ const folderSchema = v.object({
   snapshot: snapshotIdSchema,
   mode: v.picklist(['two-way', 'receive']),
   local_rules: v.array(v.string()),
+  /** The outermost paths that the folder ignores although the group has them, and the size of their files. */
+  ignored: v.optional(v.object({ paths: v.array(v.string()), bytes: countSchema })),
   /** Of everything in the snapshot, the archive included. */
   bytes: countSchema,
 });

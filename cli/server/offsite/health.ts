@@ -3,8 +3,8 @@ import type { ErrorCode } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { formatTime } from '../../render/units.ts';
-import { readDocument } from '../files.ts';
-import type { FullStatus } from '../status.ts';
+import { hasDocument, readDocument } from '../files.ts';
+import type { FullStatus, ServerWarning } from '../status.ts';
 import { readRecord } from './record.ts';
 import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
 
@@ -18,6 +18,11 @@ const FAILURES: Partial<Record<ErrorCode, string>> = {
   INTEGRITY: 'its repository is damaged',
   INTERRUPTED: 'it was interrupted',
 };
+const NOT_RESUMED: ServerWarning = {
+  code: 'OFFSITE',
+  message:
+    'Off-site copies have been off since this server was restored. On the server, run mt offsite start with the recovery file. To do without them: mt offsite stop',
+};
 
 export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
   const status = orNull(offsiteStatus);
@@ -26,7 +31,7 @@ export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
   const { state, last_at, last_complete_at, damaged, groups, problem } = status;
   const offsite = { state, last_complete_at };
   const settings = readDocument('offsite');
-  if (!settings?.started_at) return { offsite, warnings: [] };
+  if (!settings?.started_at) return { offsite, warnings: hasDocument('offsite-restored') ? [NOT_RESUMED] : [] };
   const { error } = readRecord(settings);
   const lacking = groups.flatMap(({ group_id, reason }) => (reason && reason !== 'no_folder' ? group_id : []));
   const why = error && FAILURES[error.code as ErrorCode];

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { InventoryEntry, InventoryGroup, InventoryLine } from '../../../codec/control/inventory.ts';
 import { type ErrorWire, MtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { openDatabase } from '../../../codec/system/files/node-sqlite.ts';
 import { mtArguments } from '../run-mt.ts';
@@ -93,4 +94,16 @@ export function needsContent({ kind }: InventoryEntry): boolean {
 
 function entryOf(row: Record<string, unknown> | undefined): InventoryEntry | undefined {
   return row && JSON.parse(row.line as string);
+}
+
+/** Yields the group's files and bundles at and below these paths. */
+export function* contentsWithin(
+  inventory: Inventory,
+  groupId: string,
+  paths: readonly string[],
+): Generator<InventoryEntry> {
+  if (paths.length === 0) return;
+  const roots = new Set(paths);
+  const isWithin = (path: string): boolean => path !== '' && (roots.has(path) || isWithin(parentOf(path)));
+  for (const entry of inventory.entriesOf(groupId)) if (needsContent(entry) && isWithin(entry.path)) yield entry;
 }

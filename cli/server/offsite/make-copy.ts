@@ -14,6 +14,7 @@ import {
   ARCHIVES,
   BACKUP_FILE,
   type Catalog,
+  type CopiedFolder,
   type CopiedGroup,
   MARKER_PREFIX,
   type Snapshot,
@@ -22,7 +23,7 @@ import {
   storeFolder,
 } from './copies.ts';
 import { measureCoverage } from './coverage.ts';
-import { Inventory, needsContent } from './inventory.ts';
+import { contentsWithin, Inventory, needsContent } from './inventory.ts';
 import type { Caller } from './lock.ts';
 import type { Restic } from './restic.ts';
 import { StoreFolders } from './store-folders.ts';
@@ -163,14 +164,25 @@ async function copyGroup(
     ? null
     : await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
+  const ignored = folder.isStore ? undefined : await ignoredInGroup(job, inventory, group_id);
   const isAllLost = counts.lost > 0 && counts.files === 0;
   return {
     group_id,
     number,
     ...counts,
     reason: isHere && counts.missing === 0 && !isAllLost ? null : hasChanged ? 'changing' : 'not_here',
-    folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, bytes },
+    folder: { snapshot, mode: folder.mode === 'two-way' ? 'two-way' : 'receive', local_rules, ignored, bytes },
   };
+}
+
+/** Finds the published entries that a member's folder ignores, which a restore must serve from the archive. */
+async function ignoredInGroup({ ask }: Job, inventory: Inventory, group_id: string): Promise<CopiedFolder['ignored']> {
+  const shown = await ask('show_folder', { group_id }).catch(nullOn());
+  const paths = shown?.ignored_paths.flatMap(({ path }) => (inventory.at(group_id, path) ? path : [])) ?? [];
+  if (paths.length === 0) return undefined;
+  let bytes = 0;
+  for (const { size, held } of contentsWithin(inventory, group_id, paths)) bytes += held ? size : 0;
+  return { paths, bytes };
 }
 
 function uncopied(

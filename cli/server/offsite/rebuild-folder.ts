@@ -24,7 +24,7 @@ import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { STORED_TAG } from '../../../codec/system/files/top-folder.ts';
 import { isFileOf, membersOfBundle } from './content.ts';
 import { ARCHIVES, MARKER_PREFIX } from './copies.ts';
-import { type Inventory, needsContent } from './inventory.ts';
+import { contentsWithin, type Inventory, needsContent } from './inventory.ts';
 
 const ARCHIVED_NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
 
@@ -34,6 +34,8 @@ interface Rebuild {
   /** It has the snapshot, and keeps what is set aside. */
   readonly unpublished: string;
   readonly root: string;
+  /** Published paths that the folder is going to ignore. */
+  readonly ignoredPaths: readonly string[];
   /** On the same disk. */
   readonly scratch: string;
   readonly signal: AbortSignal;
@@ -61,6 +63,13 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
         await attempt(() => copyInto(job, entry, join(archive, archived.get(entry.hash)!), target));
       missing += Number(needsContent(entry) && !exists(target));
     }
+  }
+  // A new folder never reads an ignored path, but it serves what its archive has.
+  for (const { path, hash } of contentsWithin(inventory, group_id, job.ignoredPaths)) {
+    if (archived.has(hash) || !exists(join(root, path))) continue;
+    const name = `${hash}-00000000`;
+    await attempt(() => renameSync(staged(job.scratch, join(root, path)), join(archive, name)));
+    archived.set(hash, name);
   }
   // Last, so that nothing is written through one.
   for (const { path, target } of links) await attempt(() => symlinkSync(target, join(root, path)));

@@ -190,7 +190,14 @@ async function restoreFolder(job: Job, inventory: Inventory, group_id: string, p
     replaceFileSync(fetched, '', { isDurable: true });
   }
   job.note(`Comparing ${group_id} with the group's hashes.`);
-  const counts = await rebuildFolder({ ...job, inventory, group_id, root, unpublished });
+  const counts = await rebuildFolder({
+    ...job,
+    inventory,
+    group_id,
+    root,
+    unpublished,
+    ignoredPaths: folder.ignored?.paths ?? [],
+  });
   if (place.isStore) {
     // Other users of the server must not read what it stores.
     orNull(() => chmodSync(root, 0o700));
@@ -247,7 +254,7 @@ function unmarkDeletedGroups(job: Job): void {
 function requireRoom(job: Job): void {
   const due = allPlaces(job).filter(({ fetched }) => !existsSync(fetched));
   for (const { unpublished } of due) rmSync(unpublished, { recursive: true, force: true });
-  const needed = due.reduce((sum, { folder }) => sum + folder.bytes, 0);
+  const needed = due.reduce((sum, { folder }) => sum + folder.bytes + (folder.ignored?.bytes ?? 0), 0);
   const free = freeBytes(statfsSync(job.directory));
   if (free === null || free >= needed) return;
   const message = `The copy needs ${formatSize(needed)}, and the disk of ${job.directory} has ${formatSize(free)} free`;
@@ -290,7 +297,7 @@ async function installServer(job: Job, address: string): Promise<string[]> {
     ...(json.warning ? [json.warning] : []),
     'Retire each lost computer, so that nobody waits for it or counts its copies: mt computers <group_id> --forget <computer>',
     'In groups that you do not manage, do that as an operator: mt operator forget <user_id> <computer>',
-    `Unless this is a rehearsal, resume the copies, with --ping if you had it: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
+    `Unless this is a rehearsal, resume the copies${hasDocument('offsite-restored') ? '' : ', with --ping if you had it'}: mt offsite start ${shellWord(address)} --recovery ${shellWord(job.recoveryFile)}${options}`,
   ];
 }
 

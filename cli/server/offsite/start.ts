@@ -9,7 +9,7 @@ import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateFile } from '../../../codec/system/files/private.ts';
-import { readIntact, writeDocument } from '../files.ts';
+import { readDocument, readIntact, removeDocument, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { requireCredentials, unusedKeysOf } from './address.ts';
 import { findToolDirs, Restic } from './restic.ts';
@@ -73,10 +73,11 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   }
   if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
   if (created) await restic.run(['init']);
+  const { keep = KEEP_DAYS, limit = 0, ping = null } = readDocument('offsite-restored') ?? {};
   const settings = {
-    keep: KEEP_DAYS,
-    limit: 0,
-    ping: null,
+    keep,
+    limit,
+    ping,
     ...stored,
     ...request.options,
     id: same && !created ? same.id : randomUUID(),
@@ -85,6 +86,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
     tool_dirs: findToolDirs(),
   };
   writeDocument('offsite', settings);
+  removeDocument('offsite-restored');
   return { settings, created };
 }
 

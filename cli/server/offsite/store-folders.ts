@@ -46,13 +46,17 @@ export class StoreFolders {
           const waited = state === 'ok' && (await ask('wait_for_folder', params, { unbounded: true }).catch(nullOn()));
           this.#reached.set(group_id, waited ? { revision: waited.revision, atMs } : null);
         };
-        return await Promise.all(groups.map(reach));
+        await Promise.all(groups.map(reach));
+        return (await ask('show_store', {})).groups.flatMap(
+          ({ moving_from, folder }) => moving_from ?? folder?.path ?? [],
+        );
       },
       ANSWER_MS_MAX,
     );
     this.#isAnswering = answer !== null;
-    this.#tagged = (orNull(() => readdirSync(directory)) ?? []).flatMap((name) => {
-      const path = join(directory, name);
+    const inside = (orNull(() => readdirSync(directory)) ?? []).map((name) => join(directory, name));
+    // The store's answer comes first: during a move, a group's files are still in its former directory.
+    this.#tagged = [...(answer ?? []), ...inside].flatMap((path) => {
       const tag = storedTagOf(path);
       return tag ? { ...tag, path } : [];
     });

@@ -12,6 +12,7 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { describeOtherSync, otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
+import { hasContent } from '../../folder/core/entries.ts';
 import { pathWithin } from '../../folder/disk/root.ts';
 import { rowOf } from '../../folder/engine/engine.ts';
 import { bytesAt } from '../../folder/selective-sync/fit.ts';
@@ -56,7 +57,16 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
     const error = top.outcome?.waiting.find((row) => row.group_id === group_id)?.error ?? null;
     if (!folder) return { group_id, size: 0, folder: null, error };
     const { status: found } = await currentStatus(client, folder, signal);
-    return { group_id, size: folder.view.rows.totals().bytes, folder: rowOf(found), error };
+    const { rows } = folder.view;
+    const { movingFrom } = folder.record;
+    return {
+      group_id,
+      size: rows.totals().bytes,
+      folder: rowOf(found),
+      error,
+      has_unstorable: rows.inState('ignored', Number.MAX_SAFE_INTEGER).some(({ remote }) => hasContent(remote)),
+      ...(movingFrom && { moving_from: movingFrom.path }),
+    };
   };
 
   return {

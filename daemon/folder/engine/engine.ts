@@ -398,9 +398,12 @@ export class Engine {
 
   async #round(): Promise<void> {
     if (this.#isCloned) return;
-    if (this.isMoving) return this.#move.start();
     const space = this.#space;
     const epoch = space.trackers.epoch();
+    if (this.isMoving) {
+      if (this.#move.hasFailed && epoch !== null) await this.#maintenance.reportFailure().catch(() => {});
+      return this.#move.start();
+    }
     if (epoch !== null && epoch !== space.db.progress.epoch) this.#parts.committer.isFeedCurrent = false;
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);

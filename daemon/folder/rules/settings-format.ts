@@ -12,6 +12,8 @@ export const SELECTION_FORMAT = storedFormat<OwnSelection>({
   awaited: ['awaited', storedFormat({ path: 'path', content: 'content' })],
 });
 
+const MOVE_SOURCE_KEYS = { path: 'path', inode: 'inode', isWhole: 'isWhole' };
+
 /** The stored keys of the fields of a record that have no column of their own. */
 export const SETTINGS_FORMAT = storedFormat<Omit<FolderRecord, 'id' | 'userId' | 'groupId' | 'path' | 'inode'>>({
   mode: 'mode',
@@ -22,7 +24,7 @@ export const SETTINGS_FORMAT = storedFormat<Omit<FolderRecord, 'id' | 'userId' |
   isDeep: 'isDeep',
   groupMadeAt: 'groupMadeAt',
   keep: ['keep', storedFormat({ roomBytes: 'roomBytes', copies: 'copies', versions: 'versions' })],
-  movingFrom: ['movingFrom', storedFormat({ path: 'path', inode: 'inode', isWhole: 'isWhole' })],
+  movingFrom: ['movingFrom', storedFormat({ ...MOVE_SOURCE_KEYS, later: ['later', storedFormat(MOVE_SOURCE_KEYS)] })],
   isUpgraded: 'isUpgraded',
   isArrived: 'isArrived',
 });

@@ -32,8 +32,8 @@ export interface FolderRecord {
   /** When the group that the user meant was created; null if that is not known. */
   readonly groupMadeAt: number | null;
   readonly keep: KeepOptions;
-  /** Set until its files have arrived at `path`. */
-  readonly movingFrom: MoveSource | null;
+  /** Set until its files have arrived at `path`. `later`: the targets of moves that did not finish, emptied next. */
+  readonly movingFrom: (MoveSource & { readonly later?: readonly MoveSource[] }) | null;
   /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
   readonly isUpgraded?: boolean;
   /** A top folder has chosen its directory, and the user has not named another one. */
@@ -75,4 +75,16 @@ export const DEFAULT_SETTINGS: Pick<
 export function isKeeper({ isActive, mode, keep }: FolderRecord): boolean {
   const hasOptions = keep.roomBytes !== null || keep.copies !== null || keep.versions > 0;
   return isActive && (mode === 'receive' || (mode === 'two-way' && hasOptions));
+}
+
+/** Lists the directories that a folder is leaving, oldest first. */
+export function moveSourcesOf({ movingFrom }: FolderRecord): MoveSource[] {
+  if (movingFrom === null) return [];
+  const { later = [], ...first } = movingFrom;
+  return [first, ...later];
+}
+
+/** Returns the `movingFrom` of a folder that is to leave these directories in turn. */
+export function movingFromAll([first, ...later]: readonly MoveSource[]): FolderRecord['movingFrom'] {
+  return first ? { ...first, ...(later.length > 0 && { later }) } : null;
 }

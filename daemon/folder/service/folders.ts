@@ -32,7 +32,7 @@ import { errnoOf } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { DEFAULT_SETTINGS } from '../rules/settings.ts';
+import { DEFAULT_SETTINGS, movingFromAll } from '../rules/settings.ts';
 import { FolderFiles, listStopped } from './files.ts';
 import { Folder } from './folder.ts';
 import { FolderRecords } from './folder-records.ts';
@@ -340,7 +340,8 @@ export class Folders implements FolderPort {
       attributesElsewhere: (hash) => attributesAt(this.#shared(record, hash)),
       onMoved: (from) =>
         this.serialized(async () => {
-          if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
+          if (folder.record.movingFrom === from)
+            await this.update(folder, { movingFrom: movingFromAll(folder.record.movingFrom.later ?? []) });
         }),
     });
     if (this.#isSuperseded) folder.engine.setSuperseded(true);

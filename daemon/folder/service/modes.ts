@@ -24,7 +24,7 @@ import {
 } from '../disk/root.ts';
 import { GroupReplaced, isTopFolder } from '../rules/failures.ts';
 import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
-import type { FolderRecord, MoveSource } from '../rules/settings.ts';
+import { type FolderRecord, type MoveSource, moveSourcesOf, movingFromAll } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import { sourceOf } from './inheritance-source.ts';
@@ -140,7 +140,8 @@ export class Modes {
     const group = await this.#enterGroup(groupId, wait);
     if (group.created_at !== created_at) throw new GroupReplaced(groupId);
     const known = this.#folders.receiver(groupId);
-    const movingFrom = known ? this.#moveSource(known, path) : null;
+    if (known && hasFilesApartFrom(known.record.path, path, known.record)) requireMovable(known, path, []);
+    const movingFrom = known ? remainingSources(known.record, path) : null;
     await this.#place(groupId, group, await requireDirectory(path), { mode, movingFrom, isArrived: true }, wait, known);
   }
 
@@ -149,7 +150,8 @@ export class Modes {
     const { groupId, mode, isArrived = false } = folder.record;
     const group = await this.settingsOf(groupId, wait);
     if (folder.predates(group)) throw new GroupReplaced(groupId);
-    await this.#place(groupId, group, await requireDirectory(path), { mode, isArrived }, wait, folder);
+    const movingFrom = remainingSources(folder.record, path);
+    await this.#place(groupId, group, await requireDirectory(path), { mode, isArrived, movingFrom }, wait, folder);
   }
 
   /** @param isDeep null: as before, and at first without subdirectories. */
@@ -413,6 +415,12 @@ export class Modes {
       return inner !== null && view.rules(group).ignoredBy(inner, true) === null;
     });
   }
+}
+
+/** Lists every directory apart from `to` that still has files of the folder, so that a move also finishes earlier ones. */
+function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
+  const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
+  return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
 }
 
 function notSynced(groupId: string): MtError {

@@ -6,7 +6,12 @@ import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
-import { hasTopMarker, tagStoredDirectory, untagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import {
+  hasTopMarker,
+  storedTagOf,
+  tagStoredDirectory,
+  untagStoredDirectory,
+} from '../../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
@@ -129,6 +134,8 @@ export class Provisioner {
     const { record } = folder;
     if (!hasMarker(record.path, record) && hasMarker(this.#pathInTop(folder), record)) return 'moved';
     if (!record.isArrived) return 'own';
+    // The disk of an earlier server was mounted or copied over the store's directory.
+    if (this.#account.isStore && !hasMarker(record.path, record) && storedTagOf(record.path)) return 'elsewhere';
     const isInTop = dirname(record.path) === this.#top.path && lstatSync(record.path, { throwIfNoEntry: false });
     return isInTop ? 'arrived' : 'elsewhere';
   }
@@ -166,7 +173,8 @@ export class Provisioner {
       throw fileError(error, path);
     }
     await modes.arrive(group, path, 'receive', this.#wait);
-    if (from !== undefined && from !== path) untagStoredDirectory(from);
+    // A directory keeps its tag until its files have left.
+    if (from !== undefined && from !== path && !hasMarker(from, before!.record)) untagStoredDirectory(from);
   }
 
   #leftovers(): Outcome['leftovers'] {

@@ -14,6 +14,7 @@ import type { CallSettings } from '../../network/trackers/client.ts';
 import type { SettingsStore } from '../../storage/database/settings-store.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
 import { type Account, type Outcome, Provisioner, type ProvisionerParts, type TopSetting } from './provisioner.ts';
+import { requireRoomForStore } from './store-room.ts';
 
 /** Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;
@@ -98,7 +99,7 @@ export class TopFolder {
       const account = await this.#readAccount(wait);
       const limit = askAboveBytes === undefined ? before?.askAboveBytes : askAboveBytes;
       this.#store({
-        ...(path === undefined ? before! : { path: await this.#make(path), namedPath: path }),
+        ...(path === undefined ? before! : { path: await this.#make(path, account), namedPath: path }),
         askAboveBytes: limit === undefined ? ASK_ABOVE_DEFAULT : limit,
       });
       await this.#arrive(account, wait, null);
@@ -150,7 +151,7 @@ export class TopFolder {
   }
 
   /** @returns its path without symlinks. @throws MtError */
-  async #make(typed: string): Promise<string> {
+  async #make(typed: string, { isStore, groups }: Account): Promise<string> {
     const { folders } = this.#parts;
     const roots = folders.all.flatMap(({ record }) => (record.isActive ? record.path : []));
     requireTopPlace(typed, roots, homeDir(process.env));
@@ -160,6 +161,11 @@ export class TopFolder {
         'INVALID_ARGUMENT',
         withCause(`${path} holds the daemon's private data`, 'own_data', { path }),
         'Name another directory.',
+      );
+    if (isStore)
+      await requireRoomForStore(
+        groups.flatMap(({ group_id }) => folders.receiver(group_id) ?? []),
+        path,
       );
     try {
       markTopFolder(path);

@@ -136,6 +136,8 @@ testOrSkip(
       const { steps } = await next.ok<Restored>('offsite', 'restore', site.recoveryFile, 'back');
       assert.not.match(steps.join('\n'), /mt (sync|keep)/);
       assert.is((await next.ok<{ store: { path: string } }>('server', 'start')).store.path, next.path('back'));
+      await untilWarned(next, 'OFFSITE', /since this server was restored/);
+      await next.ok('offsite', 'stop');
       await untilNoWarning(next);
       const again = await browserOf(site, url, 'cat');
       // The store claims its archive after its current files.

@@ -1,4 +1,6 @@
 // Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder is copied.
+
+import { moveSourcesOf } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { Relocation } from './relocate.ts';
@@ -25,6 +27,11 @@ export class MoveRunner {
   /** No round may run meanwhile. */
   get isPending(): boolean {
     return this.#isRunning || this.#loop.space.record.movingFrom !== null;
+  }
+
+  /** The last attempt has failed, and the next one has not begun. */
+  get hasFailed(): boolean {
+    return !this.#isRunning && this.#loop.space.failure !== null;
   }
 
   start(): void {
@@ -63,7 +70,8 @@ export class MoveRunner {
       this.#work = relocation.run();
       await this.#work;
       await ports.onMoved(from);
-      if (!space.record.movingFrom && space.record.path !== from.path) await relocation.removeOldMarker();
+      const isInUse = [space.record, ...moveSourcesOf(space.record)].some(({ path }) => path === from.path);
+      if (!isInUse) await relocation.removeOldMarker();
     } catch (error) {
       if (!signal.aborted) {
         this.#onFailure(error);

@@ -5,11 +5,14 @@
 
 import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
+import { hasCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { shellWord } from '../../../../codec/system/base/shell-word.ts';
+import { untagStoredDirectory } from '../../../../codec/system/files/top-folder.ts';
 import { conflictName } from '../../../base/system/conflict-name.ts';
+import { directoriesAbove } from '../../core/ancestors.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
 import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
@@ -79,6 +82,7 @@ export class Relocation {
     const archived = await this.#moveArchive();
     if (this.#from.isWhole) await this.#moveAll('');
     else await this.#moveSynced();
+    await this.#moveUnlisted();
     await this.#mover.flush();
     await this.#tasks.change(() => this.#storeStamps(archived));
     await this.#mover.deleteCopied();
@@ -95,13 +99,15 @@ export class Relocation {
     orNull(() => source.removeTree(stagingDirectory));
     orNull(() => source.unlink(markerPath(record.groupId, record.id)));
     orNull(() => source.removeDirectory(archiveDirectory));
+    const { isStore } = this.#space.settings;
+    if (isStore) untagStoredDirectory(source.root);
     orNull(() => {
       if (source.list(PRIVATE_DIRECTORY).length === 1) source.unlink(GIT_EXCLUSION);
     });
     orNull(() => source.removeDirectory(PRIVATE_DIRECTORY));
     source.release();
-    // Inside the folder, the empty directory would be published.
-    if (pathWithin(record.path, source.root) !== null) orNull(() => rmdirSync(source.root));
+    // Inside the folder, the empty directory would be published. In a store it would take the group's name.
+    if (isStore || pathWithin(record.path, source.root) !== null) orNull(() => rmdirSync(source.root));
   }
 
   /** @returns the new stamps by name. */
@@ -162,6 +168,17 @@ export class Relocation {
         const stamp = await this.#move(diskPath, waiting, local);
         this.#displaced.set(waiting, { ...row, local: stamp ?? local });
       }
+    }
+  }
+
+  /** The store takes along the files that a restore has lost, since nothing would report them in the old directory. */
+  async #moveUnlisted(): Promise<void> {
+    for (const { path, problem } of this.#space.trees.withProblem()) {
+      const diskPath = this.#space.diskPath(path);
+      if (!hasCause(problem, 'only_in_store') || !this.#source.stat(diskPath)) continue;
+      for (const directory of directoriesAbove(diskPath).toReversed().slice(1))
+        this.#mover.makeDirectory(directory, this.#source.stat(directory)!);
+      await this.#mover.move(diskPath, diskPath);
     }
   }
 

@@ -274,7 +274,7 @@ test('a folder gets only the bytes that the group had, also when the work is rep
   });
   symlinkSync('private', join(job.unpublished, 'linked'));
   for (const _ of [1, 2]) {
-    assert.equal(await rebuildFolder(job), { missing: 2, set_aside: 4 });
+    assert.equal(await rebuildFolder({ ...job, ignoredPaths: [] }), { missing: 2, set_aside: 4 });
     assert.equal([contentOf(job.root), readdirSync(join(job.root, '.mt-kept/lab'))], [{ 'caf\u00e9': 'public' }, []]);
   }
 });

@@ -1,0 +1,34 @@
+// The steps of a restore for what a backup does not contain: the store's files, and the keys of the off-site copies.
+
+import type { ServerBackup } from '../../codec/control/server-backup.ts';
+import { shellWord } from '../../codec/system/base/shell-word.ts';
+
+const NEWER_FILES = 'The status of the server then names the files there that are newer than the backup.';
+
+/**
+ * @param directory of this server's store.
+ * @param isFilled an off-site restore has put the groups there.
+ */
+export function storeSteps(server: ServerBackup, directory: string | null, isFilled: boolean): string[] {
+  if (directory === null) return [];
+  const former = server.store_directory ?? server.options.store ?? 'stored-groups in its state directory';
+  if (isFilled) {
+    return [
+      `If the old server's store (${former}) has survived, it may have newer files than this copy. To use it instead, name it with --store in the next step. ${NEWER_FILES}`,
+    ];
+  }
+  return [
+    `The backup has no file's content. Mount or copy the old server's store (${former}), with its hidden files, as ${directory}, or name its place with --store in the next step. ${NEWER_FILES} Without it, the files and earlier versions that only the store had are lost${server.offsite ? ', unless you use mt offsite restore instead' : ''}.`,
+  ];
+}
+
+/** A restore does not resume the copies itself, because a rehearsal must not write one. */
+export function offsiteSteps({ offsite }: ServerBackup): string[] {
+  if (offsite === null) return [];
+  const command = `mt offsite start ${offsite ? shellWord(offsite.repository) : '<repository>'} --recovery <recovery file>`;
+  return [
+    offsite
+      ? `Off-site copies are off. Resume them, with their earlier options: ${command}`
+      : `Off-site copies are off. If the old server made them, resume them: ${command}`,
+  ];
+}
