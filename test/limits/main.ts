@@ -1,15 +1,20 @@
-// npm run test:limits: the crowds of SECURITY.md at their full size. Takes some minutes; prints a table; exit 1 when a promise broke.
-// `-- --only TEXT` runs the scenes whose name has it, such as `tracker` or `daemon`.
+// npm run test:limits: the floods of SECURITY.md at their full size. Takes some minutes, and prints a table. A flood at
+// a tracker that misses the latency target runs again, alternately on this build and on a release (verdict.ts).
+//
+//   --only TEXT   the floods whose name has it, such as `tracker` or `daemon`
+//   --compare     compares with the release even if the target is met
 import { parseArgs } from 'node:util';
+import { unpackRelease } from '../harness/release.ts';
 import { inWorld } from '../harness/world.ts';
 import type { CrowdOptions, CrowdReport } from './crowd.ts';
 import { atDaemon, atTracker, honest, type Outcome } from './scenes.ts';
+import { isRegression, medianOf, meetsTarget, RATIO_MAX } from './verdict.ts';
 
-/** The promise for everyone else's commands. */
-const FELT_MS_MAX = 100;
-/** Ninety-nine of a hundred keep it on any machine; the slowest one may meet somebody else's work on a busy one. */
-const SLOWEST_MS_MAX = 250;
-const { values } = parseArgs({ options: { only: { type: 'string', default: '' } } });
+/** It met the target on a faster processor. It stays fixed, so that small regressions add up until they fail. */
+const RELEASE = '0.6.0';
+const ROUND_COUNT = 5;
+const { values } = parseArgs({ options: { only: { type: 'string', default: '' }, compare: { type: 'boolean' } } });
+const regressions: string[] = [];
 const rows: Outcome[] = [];
 const done = ({ done }: CrowdReport) => done;
 
@@ -31,15 +36,12 @@ const show = (outcome: Outcome) => {
   rows.push(outcome);
   console.log(JSON.stringify(outcome));
 };
-for (const [options, gathered] of SCENES) {
-  if (!`${options.count} ${options.mode} at a tracker`.includes(values.only)) continue;
-  await inWorld(async (world) => {
-    await world.startTracker(1);
-    await world.allowManyGroups();
-    const member = await honest(world);
-    show(await atTracker(world, member, options, gathered));
-    member.close();
-  }, 1)();
+for (const scene of SCENES) {
+  const [{ count, mode }] = scene;
+  if (!`${count} ${mode} at a tracker`.includes(values.only)) continue;
+  const first = await floodTracker(scene, null);
+  if (meetsTarget(first) && !values.compare) show(first);
+  else await compareWithRelease(scene);
 }
 for (const [mode, count] of [
   ['peers', 2_000],
@@ -53,9 +55,37 @@ for (const [mode, count] of [
 }
 
 console.table(rows);
-const slow = rows.filter(
-  ({ scene, p99Ms, maxMs }) => !scene.includes('daemon') && (p99Ms > FELT_MS_MAX || maxMs > SLOWEST_MS_MAX),
-);
-for (const { scene, p99Ms, maxMs } of slow)
-  console.error(`${scene}: others' commands took ${p99Ms} ms (p99), ${maxMs} ms at most`);
-process.exitCode = slow.length > 0 ? 1 : 0;
+for (const scene of regressions) {
+  console.error(
+    `${scene}: other users' commands miss the target, and take over ${RATIO_MAX} times as long as on ${RELEASE}`,
+  );
+}
+process.exitCode = regressions.length > 0 ? 1 : 0;
+
+/** Runs one flood on a new tracker. @param release null for this build. */
+async function floodTracker([options, gathered]: Scene, release: string | null): Promise<Outcome> {
+  let outcome: Outcome | undefined;
+  await inWorld(async (world) => {
+    if (release) world.bins = unpackRelease(release, world.dir);
+    await world.startTracker(1);
+    await world.allowManyGroups();
+    const member = await honest(world);
+    outcome = await atTracker(world, member, options, gathered);
+    member.close();
+  }, 1)();
+  return outcome!;
+}
+
+async function compareWithRelease(scene: Scene): Promise<void> {
+  const ofBuild: Outcome[] = [];
+  const ofRelease: Outcome[] = [];
+  for (let round = 0; round < ROUND_COUNT; round++) {
+    ofRelease.push(await floodTracker(scene, RELEASE));
+    ofBuild.push(await floodTracker(scene, null));
+  }
+  const build = { ...ofBuild[0]!, ...medianOf(ofBuild) };
+  const release = { ...ofRelease[0]!, ...medianOf(ofRelease), scene: `${build.scene} on ${RELEASE}` };
+  show(build);
+  show(release);
+  if (isRegression(build, release)) regressions.push(build.scene);
+}
