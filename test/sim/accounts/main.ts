@@ -1,7 +1,8 @@
-// npm run sim:accounts -- [--seeds N] [--start N] [--seed N] [--mutants]
+// npm run sim:accounts -- [--seeds N] [--start N] [--seed N] [--mutants [TEXT]]
 import { parseArgs } from 'node:util';
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+allowPositionals: true,
   options: {
     seeds: { type: 'string', default: '200' },
     start: { type: 'string', default: '1' },
@@ -12,19 +13,21 @@ const { values } = parseArgs({
 
 async function runSeeds(first: number, count: number): Promise<boolean> {
   const { runHistory } = await import('./history.ts');
+const { runStaffHistory } = await import('./staff.ts');
   for (let seed = first; seed < first + count; seed++) {
     try {
       await runHistory(seed);
+runStaffHistory(seed);
     } catch (error) {
       console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim:accounts -- --seed ${seed}`);
       return false;
     }
   }
-  console.log(`${count} passed, 0 failed (histories of logins)`);
+  console.log(`${count} passed, 0 failed (histories of logins and of staff)`);
   return true;
 }
 
 const isClean = values.mutants
-  ? await (await import('./mutants.ts')).huntMutants()
+  ? await (await import('./mutants.ts')).huntMutants(positionals[0] ?? '')
   : await runSeeds(Number(values.seed ?? values.start), values.seed === undefined ? Number(values.seeds) : 1);
 process.exitCode = isClean ? 0 : 1;

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import { forSafety } from '../../harness/safety.ts';
 import { SEED } from '../../harness/seed.ts';
 import { runHistory } from './history.ts';
+import { runStaffHistory } from './staff.ts';
 
 const test = suite('histories of logins');
 const SEED_COUNT = 60;
@@ -36,6 +37,16 @@ test('no history gives a protected account a session without a proof, or refuses
     REACHED.filter((name) => !reached.has(name)),
     [],
   );
+});
+
+test('nobody who was suspended or removed comes back by an invitation that they have used', async () => {
+  const reached = new Set<string>();
+  for (let seed = SEED; seed < SEED + 20; seed++) {
+    const explain = (error: Error) =>
+      Promise.reject(new Error(`npm run sim:accounts -- --seed ${seed}: ${error.message}`));
+    for (const way of await forSafety(Promise.resolve(seed).then(runStaffHistory).catch(explain))) reached.add(way);
+  }
+  assert.is(reached.size, 6, `only these have revoked an invitation: ${[...reached]}`);
 });
 
 test.run();

@@ -12,7 +12,7 @@ import type { Computer } from './computer.ts';
 import { editStopped, freeFile, stopShare } from './entry-marks.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
-import { logIn, removePath, retire } from './people.ts';
+import { logIn, removePath, retire, OPERATOR_FAULTS } from './people.ts';
 import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
@@ -260,7 +260,8 @@ export const FAULTS = {
     return retire(sim, computer);
   },
   logIn,
-  removeInGroup: (sim) => {
+...OPERATOR_FAULTS,
+removeInGroup: (sim) => {
     const { path } = sim.prng.pick(sim.trackers.tree()) ?? {};
     return path !== undefined && !sim.scenario.isAlone && removePath(sim, path) && path;
   },

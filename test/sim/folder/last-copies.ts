@@ -9,6 +9,7 @@ import { groupPicture } from './invariants.ts';
 import { filesOn, hashesOnDisks, hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 import { visibleEntries } from './users.ts';
+import { Operator, type Removal } from './operator.ts';
 
 const PAGE = { group_id: 'g', after: null, limit: 1_000 };
 
@@ -25,10 +26,12 @@ export class LastCopies {
   readonly #askedInSnapshot = new Set<string>();
   /** The files of a bundle that the computer which has unpacked it has not published yet. */
   #unpacked: { computer: Computer; path: string; text: string }[] = [];
+  readonly operator: Operator;
   readonly #sim: Sim;
 
   constructor(sim: Sim) {
     this.#sim = sim;
+this.operator = new Operator(sim);
   }
 
   onSnapshot(name: string): void {
@@ -60,14 +63,12 @@ export class LastCopies {
   }
 
   /** A last copy leaves with a member only if the answer names it, and the history then has it as lost. @returns the named paths. */
-  removeMember(computer: Computer): string[] {
+  removeMember(computer: Computer, removal: Removal = 'remove_member'): string[] {
     const { trackers, ledger } = this.#sim;
     const { world } = trackers;
-    const leavers = { ...PAGE, user_id: computer.name, fingerprint: null };
-    const named = listLastCopies(world.state, world.actor('owner'), leavers).files.map(({ path }) => path);
     const before = trackers.tree();
     const index = world.index;
-    trackers.remove(computer.name);
+    const named = this.operator.remove(computer, removal);
     const after = { ...PAGE, file_name: null, after: `${index + 1}.0` };
     const events = history(world.state, world.actor('owner'), after).events;
     const lost = events.flatMap(({ type, file_name }) => (type === 'lost' ? pathOfFileName(file_name!) : []));

@@ -11,6 +11,8 @@ import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 import { visibleEntries } from './users.ts';
+import { asOperator } from '../../cluster/state/operator.ts';
+import { REMOVALS } from './operator.ts';
 
 const G = { group_id: 'g' };
 
@@ -32,13 +34,16 @@ export function hasAccess({ trackers: { world } }: Sim, { name }: Computer): boo
   return mayUse(world.state, 'g', world.actor(name));
 }
 
-export function retire(sim: Sim, computer: Computer): boolean {
+/** @param isSuspension an operator suspends the account, which retires its computers. */
+export function retire(sim: Sim, computer: Computer, isSuspension = false): boolean {
   const { trackers } = sim;
   const { name } = computer;
   if (!hasAccess(sim, computer)) return false;
   const before = JSON.stringify(trackers.tree());
   const { world } = trackers;
-  if (!computer.isStore)
+  sim.lastCopies.operator.beforeRetirement(computer);
+if (isSuspension) ok(asOperator(world, 'operator_suspend', { user_id: name }));
+else if (!computer.isStore)
     ok(world.run('owner', 'retire_computer', { ...G, user_id: name, fingerprint: fingerprintOf(name) }));
   // As `mt store g off`, or `mt server start --store off`.
   else
@@ -64,12 +69,34 @@ export function retire(sim: Sim, computer: Computer): boolean {
 
 export function logIn(sim: Sim, computer: Computer): boolean {
   if (hasAccess(sim, computer)) return false;
-  if (computer.isStore) sim.trackers.startStoring();
+  sim.lastCopies.operator.reinstate(computer);
+if (computer.isStore) sim.trackers.startStoring();
   else ok(sim.trackers.world.login(computer.name));
   sim.trackers.onChanged();
   computer.engine?.onGap();
   return true;
 }
+
+/** The operator's actions. Each returns false if it does not apply now. */
+export const OPERATOR_FAULTS = {
+  suspend: (sim: Sim, computer: Computer): boolean => !computer.isStore && retire(sim, computer, true),
+  resume: (sim: Sim, computer: Computer): void => sim.lastCopies.operator.reinstate(computer),
+  removePerson(sim: Sim, computer: Computer): string | false {
+    if (computer.isStore || !sim.trackers.isMember(computer.name)) return false;
+    const removal = sim.prng.pick(REMOVALS);
+    sim.lastCopies.removeMember(computer, removal);
+    sim.deletions.onPolicyChanged();
+    computer.engine?.onGap();
+    return removal;
+  },
+  addPerson(sim: Sim, computer: Computer): boolean {
+    if (computer.isStore || sim.trackers.isMember(computer.name)) return false;
+    logIn(sim, computer);
+    sim.lastCopies.operator.add(computer);
+    sim.deletions.onPolicyChanged();
+    return true;
+  },
+};
 
 /** As `mt remove_file`. @returns false if a lock is in the way. */
 export function removePath(sim: Sim, path: string): boolean {

@@ -214,6 +214,30 @@ function storeScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `store ${scenario.theme}`, third: 'receive', hasStore: true, actions };
 }
 
+/** A million seeds from here on have an operator, who suspends, resumes, removes and adds a person with last copies. */
+const OPERATOR_FROM_SEED = 20_000_000;
+const AFTER_RETIREMENT = kinds('resume resume logIn suspend rename renameDirectory edit remove rest');
+
+function operatorScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const on = (computer: number, all: readonly ActionKind[]): Action[] =>
+    all.map((kind) => ({ kind, computer, seed: prng.uint32(), steps: prng.pick([0, 3, 30]) }));
+  const round = (): Action[] => {
+    const leaver = prng.int(0, 1);
+    const others = [1 - leaver, 2];
+    return [
+      ...others.flatMap((computer) => (prng.chance(0.8) ? on(computer, ['kill']) : [])),
+      ...on(leaver, [...kinds('start edit create rest'), prng.pick(kinds('suspend suspend retire'))]),
+      ...others.flatMap((computer) => on(computer, ['start'])),
+      ...Array.from({ length: prng.int(0, 5) }, () => on(prng.int(0, 2), [prng.pick(AFTER_RETIREMENT)])).flat(),
+      ...on(leaver, kinds('removePerson rest addPerson')),
+    ];
+  };
+  const actions = [...on(0, [...PLANTING, 'rest']), ...round(), ...round()];
+  const store = prng.chance(0.3) && ({ third: 'receive', hasStore: true } as const);
+  return { ...themedScenarioOf(seed), theme: 'operator', isAlone: false, actions, ...store };
+}
+
 /** The first seed of each kind of scenario. */
 export const RANGES = [
   0,
@@ -228,9 +252,11 @@ export const RANGES = [
   WRITERS_FROM_SEED,
   STORE_FROM_SEED,
   LATE_STORE_FROM_SEED,
+  OPERATOR_FROM_SEED,
 ];
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= OPERATOR_FROM_SEED && seed < OPERATOR_FROM_SEED + 1_000_000) return operatorScenarioOf(seed);
   if (seed >= STORE_FROM_SEED && seed < STORE_FROM_SEED + 1_000_000) return storeScenarioOf(seed);
   if (seed >= LATE_STORE_FROM_SEED && seed < LATE_STORE_FROM_SEED + 1_000_000)
     return lateStoreScenarioOf(seed, themedScenarioOf(seed));
