@@ -61,6 +61,12 @@ export const RULES_SINCE = {
   /** Display names, adding a member directly, and invitations to several groups. */
   displayNames: 7,
   store: 7,
+  /** Who has used an invitation is recorded and audited, and that person's suspension or removal revokes it. */
+  redemptions: 8,
+  /** The copies of a retired computer are remembered, and count when its user leaves the group. */
+  retiredHolders: 8,
+  /** `record_restore`. */
+  auditedRestores: 8,
 } as const;
 
 /**

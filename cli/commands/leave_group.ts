@@ -3,11 +3,12 @@ import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
+import { lastMemberSentence } from '../render/accounts.ts';
 
 export default class LeaveGroup extends LeavingCommand {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
 
-If you own the group, the member who joined first becomes its owner. If you are the last member, the group ends.
+If you own the group, the member who joined first becomes its owner. If you are the last member, the group ends, with its Trash and its history.
 
 The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt leave_group lab'];
@@ -28,9 +29,10 @@ The files that no other computer has are named, and at a terminal it asks first.
       await this.confirmLeaving(
         { group_id, user_id },
         isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}?`,
+        isLast ? [lastMemberSentence(group_id)] : [],
       );
     const { only_copies } = await this.ask('leave_group', { group_id }, { unbounded: true });
-    const ending = `${isLast ? ' The group has ended.' : ''}${isStored ? " The server's copy stays until its operator deletes it." : ''}`;
+    const ending = `${isLast ? ' The group, with its Trash and its history, has ended.' : ''}${isStored ? " The server's copy stays until its operator deletes it." : ''}`;
     this.left({ group_id, only_copies }, `Left ${group_id}.${ending}`, { isMember: true, yes: flags.yes });
   }
 }

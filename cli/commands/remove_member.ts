@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { countLines } from '../../codec/tracker/departure-text.ts';
+import { countLines, invitationLines } from '../../codec/tracker/departure-text.ts';
 import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
@@ -11,7 +11,7 @@ export default class RemoveMember extends LeavingCommand {
   static override description =
     `Removes a member from a group. The owner and admins can do this; only the owner removes an admin.
 
-The member's shares and transfers in this group end at once. An invitation made before now no longer admits that account. The codes that still work for others are listed.
+The member's shares and transfers in this group end at once. The invitations into it that the member has used end, and no other existing one admits that account. The codes that still work for others are listed.
 
 The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt remove_member lab bob'];
@@ -29,13 +29,24 @@ The files that no other computer has are named, and at a terminal it asks first.
       was_last_group,
       ended_links = 0,
       still_in = [],
+      revoked_invitations = [],
     } = await this.ask('remove_member', { group_id, user_id }, { unbounded: true });
     const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
     const open_invitations = listing?.invitations ?? null;
-    const result = { group_id, user_id, open_invitations, only_copies, was_last_group, ended_links, still_in };
+    const result = {
+      group_id,
+      user_id,
+      revoked_invitations,
+      open_invitations,
+      only_copies,
+      was_last_group,
+      ended_links,
+      still_in,
+    };
     const lines = [
       `Removed ${user_id} from ${group_id}.`,
       ...countLines([[`Links of ${user_id} that have ended`, ended_links]]),
+      ...invitationLines(user_id, { revoked_invitations }),
       ...(still_in.length > 0 ? [`${user_id} is still in your groups: ${still_in.join(', ')}`] : []),
     ];
     this.left(result, lines.join('\n'), { isMember: true, yes: flags.yes });

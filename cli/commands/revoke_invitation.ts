@@ -8,7 +8,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 
 export default class RevokeInvitation extends BaseCommand {
   static override description =
-    'Cancels an invitation. Nobody can join with its code any more. People who already joined stay. The owner and admins can cancel every invitation into their group.';
+    'Cancels an invitation. Nobody can join with its code any more. People who already joined stay. The owner and admins can cancel every invitation into their group, and an operator any.';
   static override examples = ['mt revoke_invitation 3f9a01c2b7de'];
   static override args = {
     invitation_id: Args.string({ required: true, ignoreStdin: true, description: 'As mt invitations shows it' }),

@@ -26,17 +26,23 @@ export abstract class LeavingCommand extends BaseCommand {
   /** The lines that the question has shown. */
   #previewed: readonly string[] = [];
 
-  /** At a terminal, asks before last copies are taken away. @throws MtError INTERRUPTED unless the answer is yes. */
-  protected async confirmLeaving(departure: Departure, question: string): Promise<void> {
+  /** At a terminal, asks before anything is lost. @throws MtError INTERRUPTED unless the answer is yes. */
+  protected async confirmLeaving(
+    departure: Departure,
+    question: string,
+    otherLosses: readonly string[] = [],
+  ): Promise<void> {
     if (!this.canAsk) return;
     // Other computers may give up copies while the question waits for its answer.
     for (let named = new Set<string>(), count = 0; count < QUESTIONS_MAX; count++) {
       const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
       const copies = preview?.only_copies ?? [];
-      if (copies.every(({ path }) => named.has(path))) return;
+      if (count > 0 && copies.every(({ path }) => named.has(path))) return;
       named = new Set(copies.map(({ path }) => path));
       this.#previewed = linesOf(copies, departure.user_id !== null, this.aboutLastCopies);
-      await this.confirm(this.#previewed, question);
+      const losses = [...otherLosses, ...this.#previewed];
+      if (losses.length === 0) return;
+      await this.confirm(losses, question);
     }
   }
 

@@ -36,7 +36,10 @@ function computerOf(user: string, { computer_name, computer_id }: AuditEvent['de
 /** What follows the actor. */
 const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   upgraded: ({ detail }) => (detail.version === 7 ? 'began the audit trail' : 'was upgraded'),
-  user_created: ({ user }) => `created the account ${user}`,
+  restored: ({ detail }) =>
+    `restored the server to its state of ${new Date(Number(detail.restored_to)).toISOString()}, which undid all later changes of access and their rows`,
+  user_created: ({ user, detail }) =>
+    `created the account ${user}${detail.invited_by ? ` with the invitation ${detail.invitation_id} of ${detail.invited_by}` : ''}`,
   user_removed: ({ user }) => `removed the account ${user}`,
   user_named: ({ user, detail }) => `changed the name of ${user} ${named(detail)}`,
   user_suspended: ({ user }) => `suspended ${user}`,
@@ -58,12 +61,14 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   group_created: ({ group }) => `created the group ${group}`,
   group_ended: ({ group }) => `ended the group ${group}`,
   group_named: ({ group, detail }) => `changed the name of ${group} ${named(detail)}`,
-  member_joined: ({ user, group, isOwn, detail }) =>
-    detail.store
-      ? `had the server keep a copy of ${group}`
-      : isOwn && !detail.role
-        ? `joined ${group}`
-        : `added ${user} to ${group}${detail.role ? ` as ${detail.role}` : ''}`,
+  member_joined: ({ user, group, isOwn, detail }) => {
+    if (detail.store) return `had the server keep a copy of ${group}`;
+    if (detail.invited_by)
+      return `admitted ${user} to ${group} as ${detail.role}, by the invitation ${detail.invitation_id}`;
+    return isOwn && !detail.role
+      ? `joined ${group}`
+      : `added ${user} to ${group}${detail.role ? ` as ${detail.role}` : ''}`;
+  },
   member_left: ({ user, group, isOwn, detail }) =>
     detail.store ? `ended the server's copy of ${group}` : isOwn ? `left ${group}` : `removed ${user} from ${group}`,
   owner_changed: ({ user, group }) => `made ${user} the owner of ${group}`,
@@ -73,7 +78,7 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   storing_changed: ({ group, detail }) => `set the server's copy of ${group} to "${detail.stored}"`,
   store_code_made: () => 'made a login code for the store',
   invitation_made: ({ group, detail }) =>
-    `made an invitation${detail.group_ids || group ? ` to ${listOfNames(String(detail.group_ids ?? group).split(' '))}` : ''}`,
+    `made an invitation${detail.group_ids || group ? ` to ${listOfNames(String(detail.group_ids ?? group).split(' '))}` : ''}${detail.role ? ` for ${plural(Number(detail.uses), String(detail.role))}` : ''}`,
   invitation_ended: ({ user, isOwn }) => (isOwn ? 'ended one of their invitations' : `ended an invitation of ${user}`),
   link_made: ({ path, detail }) => `${detail.resumed ? 'resumed' : 'made'} the link ${detail.link_id} to ${path}`,
   link_extended: ({ path, detail }) => `extended the link ${detail.link_id} to ${path}${until(detail)}`,

@@ -20,6 +20,7 @@ import { defaultDataDir } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import type { Membership, NodeInfo } from '../raft/types.ts';
 import type { State } from '../state/model/state.ts';
+import { restoredAccessSteps } from './restored-access.ts';
 import type { Subcommand } from './subcommand.ts';
 import { type Verified, verifyArchive, verifyBackup, verifyManifests, withEitherState } from './verify.ts';
 import { withArchive } from './with-archive.ts';
@@ -42,6 +43,8 @@ export interface Found {
   readonly openLinkCount: number;
   /** A new cluster ends them. */
   readonly appPasswordCount: number;
+  /** What a new cluster undoes, as steps for the operator. */
+  readonly accessSteps: readonly string[];
 }
 
 export const recover: Subcommand = {
@@ -75,7 +78,7 @@ export const recover: Subcommand = {
       unlock();
     }
     const option = values['data-dir'] ? ` --data-dir ${shellWord(dataDir)}` : '';
-    for (const line of suspensionLines(found)) process.stdout.write(`${line}\n`);
+    for (const line of [...found.accessSteps, ...suspensionLines(found)]) process.stdout.write(`${line}\n`);
     process.stdout.write(
       `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${shellWord(infoFile)} ${number}${option}\n`,
     );
@@ -107,6 +110,7 @@ export function inspect(archive: Archive, dataDir: string, before?: number): Fou
     isRebuilt,
     warning,
     lastAt: state.now,
+    accessSteps: restoredAccessSteps(state, Date.now()),
     openLinkCount: [...state.gateway.links.values()].filter(({ terms }) => terms.mode !== 'fixed').length,
     appPasswordCount: state.appPasswords.all().length,
     counts: Object.entries({ user: state.personCount, group: state.groups.size, file: state.totals.files })

@@ -83,6 +83,7 @@ export const restore: Subcommand = {
       last_index: found.lastIndex,
       alone: isAlone,
       suspended_links: isAlone ? found.openLinkCount : 0,
+      access_steps: isAlone ? found.accessSteps : [],
       start,
       ...(found.warning && { warning: found.warning }),
       ...(values.server !== undefined && { counts: found.counts, server }),
@@ -95,7 +96,7 @@ export const restore: Subcommand = {
         ? []
         : ['The backup does not name its key. Members can connect only if this is the one that the tracker had.']),
       ...nextSteps(args, info.addresses[args.number - 1], isAlone),
-      ...(isAlone ? suspensionLines(found) : []),
+      ...(isAlone ? [...found.accessSteps, ...suspensionLines(found)] : []),
       `Start it: ${start}`,
     ];
     process.stdout.write(`${values.json ? JSON.stringify(json) : lines.join('\n')}\n`);

@@ -84,7 +84,7 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
       ...(flags['dry-run'] && { dry_run: true as const }),
     };
     const answer = await call('remove_user', { user_id, ...more }, Object.keys(more).length > 0);
-    const lines = removalLines(answer.groups ?? []);
+    const lines = removalLines(user_id, answer);
     if (more.dry_run) return [answer, [`If ${user_id} is removed:`, ...lines]];
     const done = `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`;
     return [answer, [done + storeCopiesText(answer), ...lines]];

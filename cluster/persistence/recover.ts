@@ -57,7 +57,8 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
 function firstCommands({ atMs: at, retired = [] }: NewCluster): { kind: 'command'; data: Uint8Array }[] {
   const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at };
   return [
-    encodeCommand({ ...envelope, type: 'upgrade', payload: { version: RULES_SINCE.liveLinks } }),
+    encodeCommand({ ...envelope, type: 'upgrade', payload: { version: RULES_SINCE.auditedRestores } }),
+    encodeCommand({ ...envelope, type: 'record_restore', payload: { restored_at: Date.now() } }),
     encodeCommand({ ...envelope, type: 'suspend_links', payload: {} }),
     ...retired.map((fingerprint) => encodeCommand({ ...envelope, type: 'retire_key', payload: { fingerprint } })),
   ].map((data) => ({ kind: 'command', data }));

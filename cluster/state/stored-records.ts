@@ -27,6 +27,7 @@ import {
   Group,
   Invitation,
   Member,
+  Redemption,
   Request,
   Retirement,
   Session,
@@ -284,6 +285,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
     added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
+  ),
+  loader(TABLE.redemption, ['text', 'text'], ({ state }, [, invitation, user]) =>
+    added(new Redemption(known(state.invitations.get(invitation)), user), (one) => state.addRedemption(one)),
   ),
   loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (found, [, group, key, index, session]) =>
     added(new Retirement(found.group(group), key, index, session), (one) => addRetirement(found.state, one)),

@@ -9,7 +9,7 @@ import { PAGE_ITEMS_MAX } from '../limits.ts';
 import { auditDaysSchema } from '../tracker/audit-rpc.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { removalPlanSchema, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
-import { addingEntries, namingEntries, optionalName } from '../tracker/people-api.ts';
+import { addingEntries, invitationEffectsSchema, namingEntries, optionalName } from '../tracker/people-api.ts';
 import { storeCopiesSchema, storedSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -143,7 +143,11 @@ export const adminApi = {
       successor: v.optional(idSchema),
       dry_run: v.optional(v.literal(true)),
     }),
-    result: v.strictObject({ ...storeCopiesSchema.entries, groups: v.optional(removalPlanSchema.entries.groups) }),
+    result: v.strictObject({
+      ...storeCopiesSchema.entries,
+      ...invitationEffectsSchema.entries,
+      groups: v.optional(removalPlanSchema.entries.groups),
+    }),
   },
   /** `app`: the account's authenticator app counts for the role. A grant comes with a login code for setting one up. */
   set_operator: {

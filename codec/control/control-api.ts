@@ -8,12 +8,17 @@ import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
-import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from '../tracker/people-api.ts';
+import {
+  additionSchema,
+  invitationRowSchema,
+  ofGroups,
+  openedInvitationSchema,
+  optionalName,
+} from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
 import { storedSchema, storeProblemSchema } from '../tracker/store-api.ts';
 import {
   dialVerdictSchema,
-  invitationRowSchema,
   passwordStatusSchema,
   removalsHoldSchema,
   trackerStatusSchema,

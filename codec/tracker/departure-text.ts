@@ -2,11 +2,12 @@
 
 import { escapeBidi } from '../text/bidi.ts';
 import type { LeavingPlan, RemovalPlan, SuspensionPlan } from './operator-rpc.ts';
+import type { InvitationEffects } from './people-api.ts';
 
 const SHOWN_MAX = 20;
 
 export function suspensionLines(plan: SuspensionPlan): string[] {
-  return countLines([
+  const counts = countLines([
     ['Computers and browsers that are logged out', plan.computers],
     ['App passwords that end', plan.app_passwords],
     ['Invitations that end', plan.invitations],
@@ -14,16 +15,32 @@ export function suspensionLines(plan: SuspensionPlan): string[] {
     ['Files whose newest version no other computer has', plan.only_copies],
     ['Groups that it still owns', plan.owned_groups],
   ]);
+  return [...counts, ...invitationLines(plan.user_id, plan)];
 }
 
-export function removalLines(groups: RemovalPlan['groups']): string[] {
-  return groups.flatMap((group) => {
+export function removalLines(
+  userId: string,
+  plan: InvitationEffects & { readonly groups?: RemovalPlan['groups'] | undefined },
+): string[] {
+  const groupLines = (plan.groups ?? []).flatMap((group) => {
     const { group_id, new_owner, ends, links } = group;
     const fate = ends ? 'ends' : new_owner === null ? 'loses a member' : `passes to ${new_owner}`;
     const ofLinks = ends ? 'Links that end' : 'Links that pass to its owner, suspended';
     const details = [...countLines([[ofLinks, links]]), ...onlyCopyLines(group)];
     return [`The group ${group_id} ${fate}.`, ...details.map((line) => `  ${line}`)];
   });
+  return [...groupLines, ...invitationLines(userId, plan)];
+}
+
+export function invitationLines(userId: string, effects: InvitationEffects): string[] {
+  const { revoked_invitations: revoked = [], open_invitations: open = [], unlisted_invitations: unlisted } = effects;
+  const lines = revoked.map((id) => `The invitation ${id} ends for everybody, because ${userId} has used it.`);
+  if (open.length > 0) lines.push(`Other invitations are still open. Revoke any that ${userId} may have seen:`);
+  for (const { invitation_id, group_id, group_ids, user_id, uses_left } of open) {
+    const target = group_id === null ? 'for an account' : `into ${group_ids?.join(', ') ?? group_id}`;
+    lines.push(`  mt revoke_invitation ${invitation_id}  # ${target}, by ${user_id}, uses left: ${uses_left}`);
+  }
+  return unlisted ? [...lines, `  and ${unlisted} more`] : lines;
 }
 
 export function onlyCopyLines({ only_copies, unnamed = 0 }: Pick<LeavingPlan, 'only_copies' | 'unnamed'>): string[] {

@@ -26,7 +26,13 @@ import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
-import { addingEntries, displayNameSchema, furtherGroupsSchema, namingEntries } from './people-api.ts';
+import {
+  addingEntries,
+  displayNameSchema,
+  furtherGroupsSchema,
+  invitationEffectsSchema,
+  namingEntries,
+} from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
@@ -48,7 +54,12 @@ const lastGroup = { was_last_group: v.optional(v.boolean()) };
 /** Since rules 7: the person's other groups that the caller manages, where nothing has changed. Absent if there are none. */
 export const stillIn = { still_in: v.optional(v.array(idSchema)) };
 /** `ended_links`: since rules 7, and absent if there were none. */
-export const removedEntries = { ...lastGroup, ...stillIn, ended_links: v.optional(countSchema) };
+export const removedEntries = {
+  ...lastGroup,
+  ...stillIn,
+  ended_links: v.optional(countSchema),
+  revoked_invitations: invitationEffectsSchema.entries.revoked_invitations,
+};
 
 /** The empty result. */
 export const nothing = v.strictObject({});

@@ -1,7 +1,6 @@
 // The trackers' methods for operators: accounts with a role in the log, who run the server under their own session.
 // Part of tracker-rpc.ts. logged-commands.ts has the commands that go into the log as they came.
 
-import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, fingerprintSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -10,9 +9,10 @@ import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
 import { listing } from './file-reads.ts';
 import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
-
-import { ofDisplayName } from './people-api.ts';
+import { ofDisplayName, invitationEffectsSchema } from './people-api.ts';
 import { storedSchema, storeProblemSchema } from './store-api.ts';
+import * as v from 'valibot';
+
 
 /** `app`: it has an authenticator app that counts. Without one, the role shows only the server's health. */
 export const roleSchema = v.strictObject({
@@ -80,7 +80,9 @@ export const suspensionPlanSchema = v.strictObject({
   only_copies: countSchema,
   owned_groups: countSchema,
   app_passwords: countSchema,
+  /** The account's own, and the revoked ones. */
   invitations: countSchema,
+  ...invitationEffectsSchema.entries,
   ...ofServer,
 });
 export type SuspensionPlan = v.InferOutput<typeof suspensionPlanSchema>;
@@ -100,6 +102,7 @@ export const leavingPlanSchema = v.strictObject({
   ...onlyCopies,
   ended_links: countSchema,
   still_in: v.array(idSchema),
+  ...invitationEffectsSchema.entries,
 });
 export type LeavingPlan = v.InferOutput<typeof leavingPlanSchema>;
 
@@ -115,6 +118,7 @@ export const removalPlanSchema = v.strictObject({
       links: countSchema,
     }),
   ),
+  ...invitationEffectsSchema.entries,
   ...ofServer,
 });
 export type RemovalPlan = v.InferOutput<typeof removalPlanSchema>;

@@ -1,6 +1,7 @@
 // The schemas of display names, additions and invitations to several groups, which the log and both APIs share.
 
 import * as v from 'valibot';
+import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { INVITATION_GROUPS_MAX } from '../limits.ts';
 import { DISPLAY_NAME_LENGTH_MAX, displayNameProblem } from '../text/display-name.ts';
@@ -72,3 +73,26 @@ export const openedInvitationSchema = v.strictObject({
   store: isStoreSchema,
 });
 export type OpenedInvitation = v.InferOutput<typeof openedInvitationSchema>;
+
+export const invitationRowSchema = v.strictObject({
+  invitation_id: invitationIdSchema,
+  ...ofGroups,
+  /** Its author. */
+  user_id: idSchema,
+  /** Protocol 8: whoever joins with it becomes a reader. */
+  reader: v.optional(v.boolean()),
+  uses_left: countSchema,
+  expires_at: countSchema,
+});
+export type InvitationRow = v.InferOutput<typeof invitationRowSchema>;
+
+/** What a suspension or removal does to other people's invitations. Each field is absent if there are none. */
+export const invitationEffectsSchema = v.strictObject({
+  /** Since rules 8: those that the person has used, and could use again under a new name. */
+  revoked_invitations: v.optional(v.array(invitationIdSchema)),
+  /** Those that still work, beginning with those into the person's groups. */
+  open_invitations: v.optional(v.array(invitationRowSchema)),
+  /** How many more still work. */
+  unlisted_invitations: v.optional(countSchema),
+});
+export type InvitationEffects = v.InferOutput<typeof invitationEffectsSchema>;

@@ -37,7 +37,7 @@ import { lockRowSchema } from './lock-api.ts';
 import { fileFields, groupFields, loggedCommands, methodsOf, nothing } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
-import { additionSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
+import { additionSchema, invitationRowSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
@@ -113,17 +113,6 @@ const manifestSchema = v.pipe(
 );
 
 const ofSession = { request: requestIdSchema, session: tokenSchema };
-
-export const invitationRowSchema = v.strictObject({
-  invitation_id: invitationIdSchema,
-  ...ofGroups,
-  /** Its author. */
-  user_id: idSchema,
-  /** Protocol 8: whoever joins with it becomes a reader. */
-  reader: v.optional(v.boolean()),
-  uses_left: countSchema,
-  expires_at: countSchema,
-});
 
 /** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
 export const removalsHoldSchema = v.optional(v.boolean());

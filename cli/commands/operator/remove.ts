@@ -7,7 +7,7 @@ import { userArg } from '../../input/arguments.ts';
 export default class OperatorRemove extends OperatorCommand {
   static override description = `Removes an account for good.
 
-The successor gets the groups that it owns. Without one, each passes to its longest-standing member, or ends. Its links pass to each group's owner, suspended. The answer names the files that only its computers have.`;
+The successor gets the groups that it owns. Without one, each passes to its longest-standing member, or ends. Its links pass to each group's owner, suspended. The invitations that it has used end. The answer names the other open invitations, and the files that only its computers have.`;
   static override examples = [
     'mt operator remove bob --successor cat --dry-run',
     'mt operator remove bob --successor cat',
@@ -34,11 +34,11 @@ The successor gets the groups that it owns. Without one, each passes to its long
     const remove = (fields: object) => this.ask('operator_remove', { user_id, successor, ...fields });
     if (flags['dry-run']) {
       const plan = await remove({ dry_run: true });
-      return this.answer(plan, () => [`If ${user_id} is removed:`, ...removalLines(plan.groups)].join('\n'));
+      return this.answer(plan, () => [`If ${user_id} is removed:`, ...removalLines(user_id, plan)].join('\n'));
     }
     if (this.canAsk && !flags.yes)
-      await this.confirm(removalLines((await remove({ dry_run: true })).groups), `Remove ${user_id}?`);
+      await this.confirm(removalLines(user_id, await remove({ dry_run: true })), `Remove ${user_id}?`);
     const plan = await this.change(flags, remove);
-    this.done(plan, [`Removed ${user_id}.`, ...removalLines(plan.groups)].join('\n'));
+    this.done(plan, [`Removed ${user_id}.`, ...removalLines(user_id, plan)].join('\n'));
   }
 }

@@ -1,5 +1,5 @@
 import { requireId } from '../../../codec/ids.ts';
-import { countLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
+import { countLines, invitationLines, onlyCopyLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { explicitGroupArg, userArg } from '../../input/arguments.ts';
 
@@ -23,13 +23,15 @@ It needs a code and --yes only if no other computer has some of the member's fil
     const { args, flags } = await this.parseLine(OperatorRemoveMember);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    const plan = await this.change(flags, (fields) =>
-      this.ask('operator_remove_member', { group_id, user_id, ...fields }),
-    );
+    const remove = (fields: object) => this.ask('operator_remove_member', { group_id, user_id, ...fields });
+    const losses = this.canAsk && !flags.yes ? onlyCopyLines(await remove({ dry_run: true })) : [];
+    await this.confirm(losses, 'Go ahead?');
+    const plan = await this.change({ ...flags, yes: flags.yes || losses.length > 0 }, remove);
     const lines = [
       `Removed ${user_id} from ${group_id}.`,
       ...countLines([['Links that have ended', plan.ended_links]]),
       ...onlyCopyLines(plan),
+      ...invitationLines(user_id, plan),
       ...(plan.still_in.length > 0 ? [`${user_id} is still in: ${plan.still_in.join(', ')}`] : []),
     ];
     this.done({ group_id, user_id, ...plan }, lines.join('\n'));

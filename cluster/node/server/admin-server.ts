@@ -73,7 +73,11 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     return needsCode ? { login_code: await withNewCode('issue_login_code', user_id, call) } : {};
   };
   /** The key sees every path. */
-  const viewer = () => ({ seesPaths: () => true, isServer: isServerIn(context()) });
+  const viewer = () => ({
+    seesPaths: () => true,
+    isServer: isServerIn(context()),
+    nowMs: context().medianClock.nowMs(),
+  });
   return {
     set_operator: async ({ user_id, on }, call) => {
       await change('set_operator', { user_id, on }, call);
@@ -98,7 +102,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
       return admit(params.user_id, call);
     },
     remove_user: async ({ dry_run, ...payload }, call) => {
-      const { groups } = await read(call, ({ state }) => {
+      const { logs_out_server: _, ...plan } = await read(call, ({ state }) => {
         const user = requireUser(state(), payload.user_id);
         return planRemoval(state(), user, requireSuccessor(state(), user, payload.successor), viewer());
       });
@@ -108,7 +112,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
         ),
       );
       if (!dry_run) await change('remove_user', payload, call);
-      return { ...copies, groups };
+      return { ...copies, ...plan };
     },
     remove_group: async (payload, call) => {
       const copies = await storeCopies(call, ({ groups }) => [groups.get(payload.group_id) ?? []].flat());

@@ -49,7 +49,11 @@ function planning<P extends { readonly session: string }, R>(
     return plan(
       context.state(),
       params,
-      { seesPaths: (group) => seesPaths(own, group), isServer: isServerIn(context) },
+      {
+        seesPaths: (group) => seesPaths(own, group),
+        isServer: isServerIn(context),
+        nowMs: context.medianClock.nowMs(),
+      },
       own,
     );
   });

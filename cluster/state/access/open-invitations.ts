@@ -1,5 +1,6 @@
 // Finds a group's invitations, and checks whether an invitation is still valid.
 
+import type { InvitationRow } from '../../../codec/tracker/people-api.ts';
 import { compareText } from '../base/ordered.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Group, Invitation } from '../model/records.ts';
@@ -20,4 +21,15 @@ export function isOver(invitation: Invitation, elapsedMs: number, nowMs = 0): bo
 /** Returns the fields that name the invitation's groups in responses and events. */
 export function groupFieldsOf({ group, groups }: Invitation): { group_id: string | null; group_ids?: string[] } {
   return { group_id: group?.id ?? null, ...(groups.length > 1 && { group_ids: groups.map(({ id }) => id) }) };
+}
+
+export function invitationRowOf(state: State, invitation: Invitation): InvitationRow {
+  return {
+    invitation_id: invitation.id,
+    ...groupFieldsOf(invitation),
+    user_id: invitation.maker.id,
+    ...(invitation.isForReader && { reader: true }),
+    uses_left: invitation.usesLeft,
+    expires_at: Math.min(invitation.expiresAt || Infinity, state.now + (invitation.endsAt - state.elapsed)),
+  };
 }

@@ -98,6 +98,11 @@ export function seesPaths({ daemon }: Session, group: Group): boolean {
   return group.members.has(daemon.user.id) && !isRetiredFrom(group, daemon);
 }
 
+/** Whether `requireOperator` would accept the session. */
+export function isOperatorSession(state: State, session: Session): boolean {
+  return hasOperatorAuthenticator(state, session.daemon.user) && state.sessions.get(session.id) === session;
+}
+
 export function isSuspended(state: State, user: User): boolean {
   return state.operators.suspensionOf(user) !== undefined;
 }

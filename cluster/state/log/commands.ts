@@ -41,6 +41,7 @@ const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'set_limits',
   'set_gateway_url',
   'suspend_links',
+  'record_restore',
   'retire_key',
   'add_user',
   'remove_user',

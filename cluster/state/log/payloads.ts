@@ -226,6 +226,8 @@ export const payloads = {
   app_upload: since(5, v.strictObject({ secret_hash: sha256Schema, ...appUploadEntries, ...contentFields })),
   /** A recovery puts it into the new cluster's log (cluster/persistence/recover.ts). */
   suspend_links: since(5, v.strictObject({})),
+  /** Likewise, for the audit trail. `restored_at` is in Unix ms. */
+  record_restore: since(RULES_SINCE.auditedRestores, v.strictObject({ restored_at: countSchema })),
   /** Also logged by a recovery, for the daemon and the gateway of a replaced server. */
   retire_key: since(5, v.strictObject({ fingerprint: fingerprintSchema })),
   /** From the cluster admin. */

@@ -31,7 +31,7 @@ export class SuspendedAccount extends StateRecord {
   readonly user: User;
   /** Unix ms. */
   readonly at: number;
-  /** The files that only this account had. Recorded here because retiring its computers removes their shares. */
+  /** Only under rules 7. Later rules have `SharerSet.retiredHolders` instead. */
   readonly onlyCopies: readonly RecordedCopies[];
 
   constructor(user: User, at: number, onlyCopies: readonly RecordedCopies[]) {

@@ -55,6 +55,7 @@ export const TABLE = {
   loginCode: 91,
   operator: 92,
   suspendedAccount: 93,
+  redemption: 94,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -344,6 +345,7 @@ export class Invitation extends StateRecord {
   expiresAt = 0;
   /** Derived: by user id. */
   readonly exclusions = new Map<string, Exclusion>();
+  readonly redemptions = new Map<string, Redemption>();
 
   constructor(id: string, maker: User, group: Group | null, secretHash: string, usesLeft: number, endsAt: number) {
     super();
@@ -386,6 +388,22 @@ export class Exclusion extends StateRecord {
 
   row(): Row {
     return [TABLE.exclusion, this.invitation.id, this.userId];
+  }
+}
+
+/** Since rules 8: the user has used the invitation, and so knows its code. */
+export class Redemption extends StateRecord {
+  readonly invitation: Invitation;
+  readonly userId: string;
+
+  constructor(invitation: Invitation, userId: string) {
+    super();
+    this.invitation = invitation;
+    this.userId = userId;
+  }
+
+  row(): Row {
+    return [TABLE.redemption, this.invitation.id, this.userId];
   }
 }
 

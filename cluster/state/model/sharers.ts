@@ -16,7 +16,7 @@ const SETS = {
     /** Derived from the group and the first members. */
     id: 'count',
     tree: 'count',
-    /** `user/fingerprint/complete`, joined by spaces. */
+    /** `user/fingerprint/complete` for each sharer, then `user` for each retired holder, joined by spaces. */
     members: 'text',
     /** The user who took its last complete copy along, until its versions have been dealt with (leaving.ts); else ''. */
     left_by: 'text',
@@ -40,11 +40,22 @@ export interface Sharer {
 export class SharerSet {
   readonly id: number;
   readonly completeCount: number;
+  /**
+   * Since rules 8: the members whose computer had a complete copy when it was retired, sorted by id. Such a copy counts
+   * only when its member leaves. The record ends then, or when the member declares a complete copy again.
+   */
+  readonly retiredHolders: readonly string[];
   readonly #items: readonly Sharer[];
 
-  constructor(id: number, items: readonly Sharer[], completeCount = items.filter(({ complete }) => complete).length) {
+  constructor(
+    id: number,
+    items: readonly Sharer[],
+    retiredHolders: readonly string[],
+    completeCount = items.filter(({ complete }) => complete).length,
+  ) {
     this.id = id;
     this.#items = items;
+    this.retiredHolders = retiredHolders;
     this.completeCount = completeCount;
   }
 
@@ -79,7 +90,7 @@ export class SharerSet {
   }
 }
 
-export const NO_SHARERS = new SharerSet(0, []);
+export const NO_SHARERS = new SharerSet(0, [], []);
 
 export class SharerSets {
   readonly table: Table<typeof SETS>;
@@ -100,7 +111,7 @@ export class SharerSets {
 
   get(id: number): SharerSet {
     if (id === 0) return NO_SHARERS;
-    return this.#cached.get(id) ?? this.#cache(new SharerSet(id, this.#parse(this.#require(id).members)));
+    return this.#cached.get(id) ?? this.#cache(this.#parse(this.#require(id)));
   }
 
   /** The set with this daemon added or changed, or without it if `complete` is null. */
@@ -116,10 +127,11 @@ export class SharerSets {
       ...(complete === null ? [] : [{ daemon, complete }]),
     );
     const completeCount = from.completeCount - Number(was?.complete === true) + Number(complete === true);
+    const retiredHolders = from.retiredHolders.filter((id) => !complete || id !== daemon.user.id);
     const to =
       this.#state.version < RULES_SINCE.batchedReports
         ? this.of(group, items)
-        : new SharerSet(UNSTORED, items, completeCount);
+        : new SharerSet(UNSTORED, items, retiredHolders, completeCount);
     this.#last = { from, group, daemon, complete, to };
     return to;
   }
@@ -127,20 +139,20 @@ export class SharerSets {
   /** The same sharers as a set that has a row. */
   stored(group: Group, set: SharerSet): SharerSet {
     if (set.id !== UNSTORED) return set;
-    const stored = this.#stored.get(set) ?? this.of(group, set.values());
+    const stored = this.#stored.get(set) ?? this.of(group, set.values(), set.retiredHolders);
     this.#stored.set(set, stored);
     return stored;
   }
 
   /** @param items in order. */
-  of({ number: tree }: Group, items: readonly Sharer[]): SharerSet {
-    if (items.length === 0) return NO_SHARERS;
-    const members = textOf(items);
+  of({ number: tree }: Group, items: readonly Sharer[], retiredHolders: readonly string[] = []): SharerSet {
+    if (items.length + retiredHolders.length === 0) return NO_SHARERS;
+    const members = textOf(items, retiredHolders);
     for (let id = derivedNumber(tree, members); ; id++) {
       const row = this.#row(id) ?? this.table.insert({ id, tree, members, left_by: '' });
       if (row.tree !== tree || row.members !== members || row.left_by !== '') continue;
       this.#released.set(id, tree);
-      return this.#cached.get(id) ?? this.#cache(new SharerSet(id, items));
+      return this.#cached.get(id) ?? this.#cache(new SharerSet(id, items, retiredHolders));
     }
   }
 
@@ -149,27 +161,28 @@ export class SharerSets {
    * @param leaver the user who takes their copies along; null if its versions stay as they are without any copy.
    */
   remove(set: SharerSet, daemons: readonly Daemon[], leaver: User | null): void {
-    const row = this.#require(set.id);
-    const rest = new SharerSet(
-      set.id,
-      set.values().filter(({ daemon }) => !daemons.includes(daemon)),
-    );
-    const left_by = leaver && set.completeCount > 0 && rest.completeCount === 0 ? leaver.id : row.left_by;
-    this.table.update(row, { ...row, members: textOf(rest.values()), left_by });
-    this.#cached.delete(set.id);
-    this.#last = null;
+    const rest = set.values().filter(({ daemon }) => !daemons.includes(daemon));
+    const retiredHolders = set.retiredHolders.filter((id) => id !== leaver?.id);
+    const hadCopy = set.completeCount > 0 || retiredHolders.length < set.retiredHolders.length;
+    const isLost = leaver !== null && hadCopy && !rest.some(({ complete }) => complete);
+    this.#rewrite(set.id, { members: textOf(rest, retiredHolders), ...(isLost && { left_by: leaver.id }) });
+  }
+
+  /** Adds a user to a set's retired holders. No version that has the set may be in memory. */
+  addRetiredHolder(id: number, user: User): void {
+    const set = this.get(id);
+    const retiredHolders = [...new Set([...set.retiredHolders, user.id])].sort(compareText);
+    this.#rewrite(id, { members: textOf(set.values(), retiredHolders) });
   }
 
   /** Puts a daemon with a complete copy in another's place. No version that has the set may be in memory. */
   replace(set: SharerSet, from: Daemon, to: Daemon): void {
-    const row = this.#require(set.id);
     const items = [
       ...set.values().filter(({ daemon }) => daemon !== from && daemon !== to),
       { daemon: to, complete: true },
     ];
-    this.table.update(row, { ...row, members: textOf(items.sort((a, b) => compareDaemons(a.daemon, b.daemon))) });
-    this.#cached.delete(set.id);
-    this.#last = null;
+    items.sort((a, b) => compareDaemons(a.daemon, b.daemon));
+    this.#rewrite(set.id, { members: textOf(items, set.retiredHolders) });
   }
 
   /** A version has stopped using the set. */
@@ -192,6 +205,13 @@ export class SharerSets {
     this.#cached.delete(row.id);
   }
 
+  #rewrite(id: number, change: { members: string; left_by?: string }): void {
+    const row = this.#require(id);
+    this.table.update(row, { ...row, ...change });
+    this.#cached.delete(id);
+    this.#last = null;
+  }
+
   #cache(set: SharerSet): SharerSet {
     this.#cachedSharers += set.size + 1;
     if (this.#cachedSharers > CACHED_MAX) {
@@ -212,16 +232,21 @@ export class SharerSets {
     return row;
   }
 
-  #parse(members: string): Sharer[] {
-    return (members === '' ? [] : members.split(' ')).map((member) => {
+  #parse({ id, members }: Stored<typeof SETS>): SharerSet {
+    const items: Sharer[] = [];
+    const retiredHolders: string[] = [];
+    for (const member of members === '' ? [] : members.split(' ')) {
       const [user, fingerprint, complete] = member.split('/');
-      return { daemon: this.#state.users.get(user!)!.daemons.get(fingerprint!)!, complete: complete === '1' };
-    });
+      if (fingerprint === undefined) retiredHolders.push(member);
+      else items.push({ daemon: this.#state.users.get(user!)!.daemons.get(fingerprint)!, complete: complete === '1' });
+    }
+    return new SharerSet(id, items, retiredHolders);
   }
 }
 
-function textOf(items: readonly Sharer[]): string {
-  return items.map(({ daemon, complete }) => `${daemon.user.id}/${daemon.fingerprint}/${Number(complete)}`).join(' ');
+function textOf(items: readonly Sharer[], retiredHolders: readonly string[]): string {
+  const sharers = items.map(({ daemon, complete }) => `${daemon.user.id}/${daemon.fingerprint}/${Number(complete)}`);
+  return sharers.concat(retiredHolders).join(' ');
 }
 
 export function compareDaemons(daemon: DaemonKey, key: DaemonKey): number {

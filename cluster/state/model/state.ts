@@ -29,7 +29,7 @@ import { Manifests, noManifests } from './manifests.ts';
 import { Operators } from './operators.ts';
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import { Purges } from './purges.ts';
-import type { Counted } from './records.ts';
+import type { Counted, Redemption } from './records.ts';
 import {
   byGroup,
   COUNTED,
@@ -276,7 +276,13 @@ export class State extends Callers {
     this.records.insert(exclusion);
   }
 
+  addRedemption(redemption: Redemption): void {
+    redemption.invitation.redemptions.set(redemption.userId, redemption);
+    this.records.insert(redemption);
+  }
+
   removeInvitation(invitation: Invitation): void {
+    for (const redemption of invitation.redemptions.values()) this.records.delete(redemption);
     for (const exclusion of invitation.exclusions.values()) this.records.delete(exclusion);
     this.records.delete(invitation);
     this.invitations.delete(invitation.id);

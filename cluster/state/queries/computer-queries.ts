@@ -23,7 +23,7 @@ import { filesWith, type State } from '../model/state.ts';
 import { isFolderMissing, receives } from '../tree/folders.ts';
 import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
-import { type Alone, aloneByGroup, aloneIn, type DamagedIn } from './copy-queries.ts';
+import { type Alone, aloneByGroup, aloneIn, type DamagedIn, type Holders } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
 import { membersGroup, nextOf, noMissingPieces, type PageParams } from './queries.ts';
 
@@ -196,20 +196,20 @@ export function lastCopiesOf(
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
-  return aloneOn(state, group, own, missingPiecesOf, damagedIn);
+  return aloneOn(state, group, { own, leaver: fingerprint === null ? user : undefined }, missingPiecesOf, damagedIn);
 }
 
 /** The current files that only these daemons have. A keeper whose folder is missing has no copy. */
 export function aloneOn(
   state: State,
   group: Group,
-  own: readonly Daemon[],
+  { own, leaver }: Omit<Holders, 'absent'>,
   missingPiecesOf = noMissingPieces,
   damagedIn: DamagedIn = () => [],
 ): Alone {
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
-  return aloneIn(state, group, { own, absent }, missingPiecesOf, damagedIn);
+  return aloneIn(state, group, { own, leaver, absent }, missingPiecesOf, damagedIn);
 }
 
 /** The current files of these groups that only the store has. */

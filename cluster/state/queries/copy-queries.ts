@@ -11,7 +11,7 @@ import type { Directory } from '../model/directories.ts';
 import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Entry, isReachable } from '../model/entry.ts';
-import type { Daemon, Group } from '../model/records.ts';
+import type { Daemon, Group, User } from '../model/records.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
@@ -173,22 +173,34 @@ function isOnline({ session }: Daemon): boolean {
 }
 
 /** Some daemons, whose copies are compared with those of all others. */
-interface Holders {
+export interface Holders {
   readonly own: readonly Daemon[];
+  /** The copies on this user's retired computers count as their own. */
+  readonly leaver?: User | undefined;
   /** Others whose copies do not count. */
   readonly absent: readonly Daemon[];
 }
 
 /** One of the daemons has something of it, and nobody else has all. */
-function isAlone(state: State, file: File, { own, absent }: Holders, missingPiecesOf: MissingPiecesOf): boolean {
+function isAlone(
+  state: State,
+  file: File,
+  { own, leaver, absent }: Holders,
+  missingPiecesOf: MissingPiecesOf,
+): boolean {
   const counts = ({ complete, daemon }: Sharer): boolean =>
     complete && !absent.includes(daemon) && !isReleasing(state, file.group, daemon, file.content.manifestHash);
   const shares = file.sharers.values().filter(counts);
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
-    shares.some((share) => isOwn(share) && leftOf(file, share, missingPiecesOf) !== 0) &&
+    (isRetiredHolder(file.sharers, leaver) ||
+      shares.some((share) => isOwn(share) && leftOf(file, share, missingPiecesOf) !== 0)) &&
     !shares.some((share) => !isOwn(share) && leftOf(file, share, missingPiecesOf) === null)
   );
+}
+
+function isRetiredHolder({ retiredHolders }: SharerSet, user: User | undefined): boolean {
+  return user !== undefined && retiredHolders.includes(user.id);
 }
 
 function placeOf({ group, name }: File): { group_id: string; file_name: string } {
@@ -225,7 +237,8 @@ export function aloneIn(
   const isOnlyCopy = (sharers: SharerSet): boolean => {
     const countOf = (daemons: readonly Daemon[]): number => daemons.filter((one) => sharers.get(one)?.complete).length;
     const ownCount = countOf(holders.own);
-    return ownCount > 0 && ownCount + countOf(holders.absent) === sharers.completeCount;
+    const hasCopy = ownCount > 0 || isRetiredHolder(sharers, holders.leaver);
+    return hasCopy && ownCount + countOf(holders.absent) === sharers.completeCount;
   };
   const talliesIn = (directory: Directory) =>
     fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));

@@ -4,10 +4,11 @@
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
+import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { nextOwnerOf } from '../access/next-owner.ts';
-import { isOver } from '../access/open-invitations.ts';
+import { invitationRowOf, invitationsInto, isOver } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
 import { compareText } from '../base/ordered.ts';
@@ -15,7 +16,7 @@ import type { AppPassword } from '../model/app-passwords.ts';
 import type { File } from '../model/entry.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { RecordedCopies } from '../model/operators.ts';
-import type { Daemon, Group, User } from '../model/records.ts';
+import type { Daemon, Group, Invitation, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { aloneOn, lastCopiesOf, onlyCopyOf } from './computer-queries.ts';
 import type { Alone } from './copy-queries.ts';
@@ -24,15 +25,18 @@ import { fileTallies } from './totals.ts';
 
 /** With the longest paths, an answer still fits a frame. */
 const LISTED_MAX = 100;
+const INVITATIONS_LISTED_MAX = 50;
 
 /** Who looks at a plan. */
 export interface Viewer {
   readonly seesPaths: (group: Group) => boolean;
   readonly isServer: IsServer;
+  /** Unix ms. The state's own clock stands still between commands. */
+  readonly nowMs: number;
 }
 
 /** For a rule, which needs only the numbers. */
-export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false };
+export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false, nowMs: 0 };
 
 type Lost = Pick<Alone, 'count' | 'files'>;
 type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
@@ -75,26 +79,31 @@ export function grantsAfterTheft(state: State, user: User, stolen: string): { li
 
 export function planSuspension(state: State, user: User, viewer: Viewer): SuspensionPlan {
   const computers = computersOf(user);
+  const effects = invitationEffects(state, user, [...state.invitations.values()], viewer);
   return {
     user_id: user.id,
     computers: computers.filter(({ session }) => session !== null).length,
     suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
     only_copies: sum(
-      groupsOf(user).map((group) => withRecorded(state, group, user, aloneOn(state, group, computers)).count),
+      groupsOf(user).map(
+        (group) => withRecorded(state, group, user, aloneOn(state, group, { own: computers, leaver: user })).count,
+      ),
     ),
     owned_groups: user.ownedGroups,
     app_passwords: state.appPasswords.of(user.id).length,
-    invitations: openInvitationCount(state, user),
+    invitations: openInvitationCount(state, user) + (effects.revoked_invitations?.length ?? 0),
+    ...effects,
     logs_out_server: hasServer(state, computers, viewer),
   };
 }
 
-/** Call it before the computers are retired. */
+/** Lists what a suspension records under rules 7. Call it before the computers are retired. */
 export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
+  if (state.version >= RULES_SINCE.retiredHolders) return [];
   const computers = computersOf(user);
   let room = LISTED_MAX;
   return groupsOf(user).flatMap((group) => {
-    const alone = aloneOn(state, group, computers);
+    const alone = aloneOn(state, group, { own: computers, leaver: user });
     const named = first(alone, room).map(({ name, version }) => [name, version] as const);
     room -= named.length;
     return alone.count === 0 ? [] : [[group.number, alone.count, named] as const];
@@ -114,7 +123,7 @@ export function planForgetting(
     .filter(({ terms }) => terms.fingerprint === fingerprint || (daemon && terms.computer === fingerprint));
   if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
   const name = makeNamer(viewer);
-  const all = daemon ? groupsOf(user).map((group) => name(group, aloneOn(state, group, [daemon]))) : [];
+  const all = daemon ? groupsOf(user).map((group) => name(group, aloneOn(state, group, { own: [daemon] }))) : [];
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
   const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
@@ -140,6 +149,7 @@ export function planLeaving(state: State, group: Group, userId: string, viewer: 
   return {
     ...makeNamer(viewer)(group, lost),
     ended_links: linksOf(state, user, [group]).length,
+    ...invitationEffects(state, user, invitationsInto(state, group), viewer),
     still_in: groupsOf(user).flatMap((other) => (other === group ? [] : other.id)),
   };
 }
@@ -152,7 +162,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
     // The spools and the store's seat end only with the group.
     const alone = ends
       ? lastCopiesOf(state, group, { user, fingerprint: null })
-      : aloneOn(state, group, computersOf(user));
+      : aloneOn(state, group, { own: computersOf(user), leaver: user });
     return {
       group_id: group.id,
       new_owner: nextOwner?.id ?? null,
@@ -161,7 +171,34 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
       links: linksOf(state, user, [group]).length,
     };
   });
-  return { groups, logs_out_server: hasServer(state, computersOf(user), viewer) };
+  const ending = new Set(groups.filter(({ ends }) => ends).map(({ group_id }) => group_id));
+  const invitations = [...state.invitations.values()].filter((one) => !one.groups.some(({ id }) => ending.has(id)));
+  return {
+    groups,
+    ...invitationEffects(state, user, invitations, viewer),
+    logs_out_server: hasServer(state, computersOf(user), viewer),
+  };
+}
+
+/** Sorts invitations into those that shutting the user out revokes, and those that stay open. The user's own end anyway. */
+export function invitationEffects(
+  state: State,
+  user: User,
+  all: readonly Invitation[],
+  { nowMs }: Viewer,
+): InvitationEffects {
+  const isForOwnGroup = ({ groups }: Invitation): boolean => groups.some((group) => user.groups.has(group));
+  const usable = all
+    .filter((one) => one.maker !== user && !isOver(one, state.elapsed, nowMs))
+    .sort((a, b) => Number(isForOwnGroup(b)) - Number(isForOwnGroup(a)) || compareText(a.id, b.id));
+  const revoked = usable.filter(({ redemptions }) => redemptions.has(user.id));
+  const open = usable.filter(({ redemptions }) => !redemptions.has(user.id));
+  const listed = open.slice(0, INVITATIONS_LISTED_MAX);
+  return {
+    ...(revoked.length > 0 && { revoked_invitations: revoked.slice(0, LISTED_MAX).map(({ id }) => id) }),
+    ...(listed.length > 0 && { open_invitations: listed.map((one) => invitationRowOf(state, one)) }),
+    ...(open.length > listed.length && { unlisted_invitations: open.length - listed.length }),
+  };
 }
 
 /** The field `still_in`: where else the manager would have to shut the user out. */
@@ -183,10 +220,10 @@ export function requireSuccessor(state: State, leaver: User, id: string | null |
   throw new MtError('INVALID_ARGUMENT', `The successor ${id} ${why}`, 'Choose somebody else.');
 }
 
-/** Adds the files that only the account had when it was suspended, and that nobody has fetched or replaced since. */
+/** Under rules 7, adds the files that only the account had at its suspension, and that still have no holder. */
 function withRecorded(state: State, group: Group, user: User, alone: Lost): Lost {
   const recorded = state.operators.suspensionOf(user)?.onlyCopies.find(([number]) => number === group.number);
-  if (recorded === undefined) return alone;
+  if (recorded === undefined || state.version >= RULES_SINCE.retiredHolders) return alone;
   const [, count, named] = recorded;
   const isUnheld = ({ sharers }: { readonly sharers: number }) => state.sharerSets.get(sharers).completeCount === 0;
   const unheldCount = sum(

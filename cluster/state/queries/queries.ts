@@ -18,7 +18,7 @@ import {
   requireNotRetired,
   requireSession,
 } from '../access/guards.ts';
-import { groupFieldsOf, invitationsInto, isOver } from '../access/open-invitations.ts';
+import { invitationRowOf, invitationsInto, isOver } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
@@ -164,14 +164,7 @@ export function listInvitations(
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
   return {
-    invitations: rows.map((invitation) => ({
-      invitation_id: invitation.id,
-      ...groupFieldsOf(invitation),
-      user_id: invitation.maker.id,
-      ...(invitation.isForReader && { reader: true }),
-      uses_left: invitation.usesLeft,
-      expires_at: Math.min(invitation.expiresAt || Infinity, state.now + (invitation.endsAt - state.elapsed)),
-    })),
+    invitations: rows.map((invitation) => invitationRowOf(state, invitation)),
     ...(state.version >= RULES_SINCE.admins && { removals_hold: true }),
     next: nextOf(rows, limit, ({ id }) => id),
   };

@@ -93,7 +93,9 @@ function authorOf(state: State, groupId: string, { type, at, log_index, user }: 
   if (type !== 'joined' && type !== 'left' && type !== 'role_changed') return {};
   const [row] = state.audit.beyond([at, log_index, -1], false, 1, ['group_id', groupId]);
   if (row?.log_index !== log_index) return {};
-  const { operator, cluster_key } = JSON.parse(row.detail) as { operator?: true; cluster_key?: true };
+  const { operator, cluster_key, invited_by } = JSON.parse(row.detail) as Readonly<Record<string, unknown>>;
+  // An invited person has joined, and was not added.
+  if (invited_by) return {};
   if (cluster_key) return { authority: 'cluster_key' as const };
   if (operator) return { by: row.actor, authority: 'operator' as const };
   return row.actor === '' || row.actor === user ? {} : { by: row.actor };

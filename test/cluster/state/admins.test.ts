@@ -6,6 +6,7 @@ import { listInvitations, listOwnRequests } from '../../../cluster/state/queries
 import { changes } from '../../../cluster/state/queries/tree-queries.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { TestFolder } from './folder.ts';
+import { asOperator } from './operator.ts';
 import { ALL, ok, refused, secretHashOf, World } from './world.ts';
 
 const G = { group_id: 'g' };
@@ -107,6 +108,27 @@ test('an earlier code admits neither a removed nor a demoted member, also after 
     ok(accept(world, 'dan', OLD));
     assert.is(invitationsFor(world, 'ann').invitations[0]!.uses_left, 9);
   }
+});
+
+test("since rules 8, an operator with an authenticator app revokes anybody's invitation", () => {
+  const world = team(7);
+  invite(world, 'ann', OLD);
+  refused(asOperator(world, 'revoke_invitation', { invitation_id: OLD }), 'INVALID_INVITATION');
+  ok(world.runCluster('upgrade', { version: 8 }));
+  ok(world.runCluster('set_operator', { user_id: 'dan', on: true }));
+  refused(world.run('dan', 'revoke_invitation', { invitation_id: OLD }), 'INVALID_INVITATION');
+  ok(asOperator(world, 'revoke_invitation', { invitation_id: OLD }));
+  refused(accept(world, 'dan', OLD), 'INVALID_INVITATION');
+});
+
+test('of the invitations from before rules 8, a removal revokes only those that are older than the membership', () => {
+  const world = team(7);
+  invite(world, 'ann', OLD);
+  ok(accept(world, 'dan', OLD));
+  invite(world, 'ann', NEW);
+  ok(world.runCluster('upgrade', { version: 8 }));
+  ok(world.run('ann', 'remove_member', { ...G, user_id: 'dan' }));
+  assert.equal([...world.state.invitations.keys()], [NEW]);
 });
 
 test('under rules 3 there is no admin, and the listing does not claim that a removal holds', () => {

@@ -146,6 +146,7 @@ const PAYLOADS: Payloads = {
   },
   resume_link: { ...G, link_id: INVITATION, entry: 3 },
   suspend_links: {},
+  record_restore: { restored_at: 1_800_000_000_000 },
   create_app_password: {
     ...G,
     path: 'a',
@@ -233,6 +234,7 @@ const CLUSTER: readonly CommandType[] = [
   'set_limits',
   'set_gateway_url',
   'suspend_links',
+  'record_restore',
   'retire_key',
   'upgrade',
   'reset_password',

@@ -31,6 +31,7 @@ interface ModelInvitation {
   until: number;
   /** Who was removed, or given a role, since it was made. */
   excluded: string[];
+  usedBy: string[];
 }
 interface ModelSession {
   user: string;
@@ -172,6 +173,7 @@ export class Model {
       uses,
       until: this.hour + INVITATION_HOURS,
       excluded: [],
+      usedBy: [],
     });
     return 'ok';
   }
@@ -181,6 +183,7 @@ export class Model {
     if (invitation?.secret !== secret) return 'INVALID_INVITATION';
     const group = this.groups.find((one) => one.id === invitation.group);
     const isIn = group ? group.members.includes(user) : this.users.includes(user);
+    if (isIn || !invitation.excluded.includes(user)) invitation.usedBy.push(user);
     if (isIn) return 'ok';
     if (invitation.uses === 0 || this.hour >= invitation.until) return 'INVALID_INVITATION';
     if (invitation.excluded.includes(user)) return 'INVALID_INVITATION';
@@ -212,9 +215,12 @@ export class Model {
     this.sessions = this.sessions.filter((one) => one.user !== user);
     if (type === 'reset_password') return 'ok';
     this.users = this.users.filter((one) => one !== user);
+    this.#revokeUsed(user, null);
     this.invitations = this.invitations.filter((one) => one.maker !== user);
     for (const group of [...this.groups]) {
       group.requests = group.requests.filter((one) => one !== user);
+      if (this.#rules >= 8 && group.members.includes(user))
+        for (const one of this.invitations) if (one.group === group.id) one.excluded.push(user);
       if (group.members.includes(user)) this.#depart(group, user);
       group.files.pass(user, group.owner);
     }
@@ -294,6 +300,7 @@ export class Model {
       return 'ok';
     }
     for (const one of this.#rules < 4 ? [] : this.invitations) if (one.group === group.id) one.excluded.push(user);
+    if (type === 'remove_member') this.#revokeUsed(user, group);
     if (type === 'remove_member') this.#depart(group, user);
     else if (type === 'make_admin') group.roles.set(user, 'admin');
     else {
@@ -302,6 +309,13 @@ export class Model {
       else group.roles.delete(user);
     }
     return 'ok';
+  }
+
+  #revokeUsed(user: string, group: ModelGroup | null): void {
+    if (this.#rules < 8) return;
+    const isRevoked = (one: ModelInvitation): boolean =>
+      one.usedBy.includes(user) && one.uses > 0 && this.hour < one.until && (group === null || one.group === group.id);
+    this.invitations = this.invitations.filter((one) => !isRevoked(one));
   }
 
   #endInvitations(group: ModelGroup, maker: string): void {

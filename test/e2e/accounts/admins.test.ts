@@ -34,12 +34,14 @@ runSideBySide('admins', [
     name: 'a removed or demoted member does not return with the ten-use code, which the answer lists',
     async run({ ann, bob, group }) {
       await ann.ok('create_group', group, '--team');
-      const first = await ann.ok<Invitation>('invite', group, '--uses', '10');
-      await bob.ok('join', first.code);
+      const first = await ann.ok<Invitation>('invite', group, '--uses', '9');
+      const used = await ann.ok<Invitation>('invite', group, '--uses', '10');
+      await bob.ok('join', used.code);
       const removed = await ann.mt('remove_member', group, 'bob');
       assert.match(removed.stderr, `mt revoke_invitation ${first.invitation_id}  # 9 uses`);
       assert.match(removed.stderr, 'not by the account bob');
-      await bob.fails('INVALID_INVITATION', 'join', first.code);
+      assert.match(removed.stdout, `The invitation ${used.invitation_id} ends`);
+      for (const { code } of [first, used]) await bob.fails('INVALID_INVITATION', 'join', code);
 
       const second = await ann.ok<Invitation>('invite', group, '--uses', '10');
       await bob.ok('join', second.code);

@@ -1,4 +1,4 @@
-// Known ways around a second factor, by the promise that each breaks. The histories must catch every one.
+// Known ways around a second factor or a removal, by the promise that each breaks. The histories must catch every one.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
 const PROOFS = 'cluster/state/rules/accounts/factor-checks.ts';
@@ -42,11 +42,20 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ['the app keeps logged-out computers', APP, '    forgetLoggedOutComputers(state, user);\n', ''],
   // Secrets reach no event.
   ['an event has the secret', APP, "change: 'on' }", "change: 'on', secret }"],
+  // Somebody who was shut out stays out.
+  ['staff: a suspension leaves the used invitation open', 'cluster/state/rules/cluster/suspensions.ts', 'revokeRedeemed(tx, user, state.invitations.values());', ''],
+  ["staff: an account's removal leaves the used invitation open", OPERATORS, 'revokeRedeemed(tx, user, state.invitations.values());', ''],
+  ["staff: a member's removal leaves the used invitation open", 'cluster/state/rules/groups/groups.ts', 'invitationsInto(tx.state, member.group)', '[]'],
+  ['staff: a removed account returns by another invitation', OPERATORS, 'state.version >= RULES_SINCE.redemptions', 'false'],
+  ['staff: an invitation from before the upgrade stays open', 'cluster/state/old-rules/rules-8.ts', 'new Set(possibleUsersOf(state, invitation))', '[]'],
+  ['staff: an invited person has let herself in', 'cluster/state/rules/cluster/audit.ts', 'inviter ?? ', ''],
 ];
 
-/** @returns whether every one was caught. */
-export function huntMutants(): Promise<boolean> {
-  const mutants = BUGS.map(([name, file, find, replace]): Mutant => ({ name, file, find, replace }));
+/** @param only a part of the names. @returns whether every one was caught. */
+export function huntMutants(only: string): Promise<boolean> {
+  const mutants = BUGS.filter(([name]) => name.includes(only)).map(
+    ([name, file, find, replace]): Mutant => ({ name, file, find, replace }),
+  );
   return huntAll(mutants, {
     copied: [
       'package.json',
@@ -55,6 +64,7 @@ export function huntMutants(): Promise<boolean> {
       'test/sim/accounts',
       'test/sim/cluster/prng.ts',
       'test/cluster/state/world.ts',
+      'test/cluster/state/operator.ts',
     ],
     script: 'test/sim/accounts/main.ts',
     args: ['--seeds', '300'],

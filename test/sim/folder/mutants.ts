@@ -17,6 +17,20 @@ const MUTANTS: readonly Mutant[] = [
     },
   },
   {
+    name: "a removal does not name a retired computer's copies",
+    start: 20_000_000,
+    file: 'cluster/state/queries/copy-queries.ts',
+    find: ' || isRetiredHolder(sharers, holders.leaver)',
+    replace: '',
+  },
+  {
+    name: "a removal does not fall back from a retired computer's copies",
+    start: 20_000_000,
+    file: 'cluster/state/model/sharers.ts',
+    find: ' || retiredHolders.length < set.retiredHolders.length',
+    replace: '',
+  },
+  {
     name: 'ctime is not compared',
     start: 4,
     file: `${FOLDER}/ports/disk.ts`,

@@ -4,6 +4,7 @@
 //   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
 //      └──revoked; its maker loses the right to make it────────────▲
 //
+// Suspending or removing somebody revokes the invitations that this person has used.
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
@@ -19,12 +20,13 @@ import {
   requireTreeRules,
 } from '../../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
+import { isOperatorSession } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { INVITATIONS_PER_USER_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
-import { Exclusion, type Group, Invitation, Member, type User } from '../../model/records.ts';
+import { Exclusion, type Group, Invitation, Member, Redemption, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
@@ -44,6 +46,10 @@ export const invitationRules = {
   revoke_invitation(tx, { invitation_id }) {
     const { daemon } = tx.session();
     const invitation = tx.state.invitations.get(invitation_id);
+    if (invitation && tx.state.version >= RULES_SINCE.redemptions && isOperatorSession(tx.state, tx.session())) {
+      endInvitation(tx, invitation);
+      return {};
+    }
     const managed = invitation?.groups.filter((group) => manages(group, daemon.user)) ?? [];
     if (invitation === undefined || (managed.length === 0 && invitation.maker !== daemon.user)) {
       throw new MtError(
@@ -198,6 +204,17 @@ export function endInvitationsOf(
   for (const invitation of invitations) endInvitation(tx, invitation);
 }
 
+/** Revokes those of the invitations that the user has used, since their codes would work under a new name. */
+export function revokeRedeemed(tx: Transaction, user: User, invitations: Iterable<Invitation>): void {
+  const redeemed = [...invitations].filter((one) => one.redemptions.has(user.id) && !isOver(one, tx.elapsed));
+  for (const invitation of redeemed.sort((a, b) => compareText(a.id, b.id))) endInvitation(tx, invitation);
+}
+
+function recordRedemption(state: State, invitation: Invitation, { id }: User): void {
+  if (state.version < RULES_SINCE.redemptions || isOver(invitation, state.elapsed)) return;
+  if (!invitation.redemptions.has(id)) state.addRedemption(new Redemption(invitation, id));
+}
+
 export function endInvitation(tx: Transaction, invitation: Invitation): void {
   const { id, maker } = invitation;
   tx.state.removeInvitation(invitation);
@@ -206,6 +223,7 @@ export function endInvitation(tx: Transaction, invitation: Invitation): void {
 
 /** Counts one use, unless the user is in all of its groups already. A membership that exists keeps its role. */
 function enter(tx: Transaction, invitation: Invitation, user: User): void {
+  recordRedemption(tx.state, invitation, user);
   if (isIn(invitation, user)) return;
   tx.state.useInvitation(invitation);
   for (const group of invitation.groups.filter(({ members }) => !members.has(user.id))) {

@@ -16,7 +16,7 @@ import type { State } from '../../model/state.ts';
 import { groupsOf, linksOf, requireSuccessor } from '../../queries/offboarding.ts';
 import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { endInvitation, endInvitationsOf } from '../accounts/invitations.ts';
+import { endInvitation, endInvitationsOf, excludeFromInvitations, revokeRedeemed } from '../accounts/invitations.ts';
 import { addLoginCode, withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
@@ -104,6 +104,9 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
   const { state } = tx;
   endSessions(tx, user, 'spool');
   for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
+  revokeRedeemed(tx, user, state.invitations.values());
+  if (state.version >= RULES_SINCE.redemptions)
+    for (const group of groupsOf(user)) excludeFromInvitations(state, group, user);
   if (successor) for (const group of groupsOf(user)) if (group.owner === user) handOverTo(tx, group, successor);
   const links = state.version >= RULES_SINCE.operators ? linksOf(state, user) : [];
   const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);

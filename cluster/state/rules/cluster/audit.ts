@@ -10,7 +10,7 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../base/limits.ts';
 import type { Command, StateEvent } from '../../log/types.ts';
 import { type NewAuditRow, totalTallyOf } from '../../model/audit.ts';
-import type { Group } from '../../model/records.ts';
+import type { Group, Invitation } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 
 /** A command that adds rows removes at most this many old ones, and as many more as it has added. */
@@ -121,6 +121,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
   if (state.version < RULES_SINCE.audit || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
   const login = loginOf(command);
+  const invitation = invitationOf(state, command);
   const newcomer = events.find((event) => event.type === 'logged_in');
   // A login is made by whoever logs in, and not by the account that this computer had until then.
   const by = newcomer?.user_id ?? (command.type === 'create_user' ? command.payload.user_id : state.stamp.by);
@@ -136,7 +137,9 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
     const names = DETAILS[event.type] as readonly string[] | undefined;
     if (!names || (event.type === 'session_ended' && event.reason === 'renewed')) continue;
     const about = event as { user_id?: string; maker?: string; group_id?: string | null; file_name?: string };
-    const actor = causes.get(event) ?? by;
+    // Access is given by the invitation's maker, and not by whoever uses it.
+    const inviter = event.type === 'member_joined' ? invitation?.maker.id : undefined;
+    const actor = inviter ?? causes.get(event) ?? by;
     // A spool ends with this reason too, but only an account itself can log out.
     if (event.type === 'session_ended' && event.reason === 'logout' && actor !== event.user_id) continue;
     const isByClusterKey =
@@ -145,7 +148,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
       type: event.type,
       actor,
       fingerprint: actor !== '' && actor === by ? fingerprint : '',
-      address: login.address,
+      address: inviter === undefined ? login.address : '',
       user: about.user_id ?? about.maker ?? '',
       group_id: about.group_id ?? '',
       tree: state.groups.get(about.group_id ?? '')?.number ?? 0,
@@ -155,6 +158,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
         ...(event.type === 'logged_in' && login.detail),
         ...(isByClusterKey && actor === '' && { cluster_key: true }),
         ...circumstancesOf(state, command, event, retiredName),
+        ...(invitation && invitationDetailOf(invitation, event)),
       },
     });
   }
@@ -172,6 +176,20 @@ function circumstancesOf(state: State, command: Command, event: StateEvent, reti
     ...(isMembership && event.user_id === state.store?.user.id && { store: true }),
     ...(name && { computer_name: name }),
   };
+}
+
+/** Finds the invitation that a command has made or used. */
+function invitationOf({ version, invitations }: State, { payload }: Command): Invitation | undefined {
+  const id = version >= RULES_SINCE.redemptions && 'invitation_id' in payload ? payload.invitation_id : undefined;
+  return id === undefined ? undefined : invitations.get(id);
+}
+
+function invitationDetailOf({ id, maker, group, isForReader, usesLeft }: Invitation, { type }: StateEvent): Detail {
+  const role = isForReader ? 'reader' : 'member';
+  const origin = { invitation_id: id, invited_by: maker.id };
+  if (type === 'invitation_made') return { uses: usesLeft, ...(group && { role }) };
+  if (type === 'member_joined') return { ...origin, role };
+  return type === 'user_created' ? origin : {};
 }
 
 function detailOf(event: StateEvent, names: readonly string[]): Detail {
@@ -203,6 +221,13 @@ export function requireReporter({ gateway }: State, fingerprint: string | null):
 }
 
 export const auditRules = {
+  /** The state's clock is still at the backup's last command, so the row carries a time of its own. */
+  record_restore({ state }, { restored_at }) {
+    const detail = { cluster_key: true, restored_to: state.now };
+    new Writer(state).add({ type: 'restored', at: Math.max(restored_at, state.now), detail });
+    return {};
+  },
+
   /** The credential may have ended since the download, so it is taken on the gateway's word. */
   report_downloads({ state, actor }, { downloads }) {
     requireReporter(state, actor.fingerprint);

@@ -7,6 +7,7 @@ import { Policy } from '../../model/policy.ts';
 import { Day } from '../../model/tree-records.ts';
 import { beginRules2 } from '../../old-rules/rules-2.ts';
 import { beginRules3 } from '../../old-rules/rules-3.ts';
+import { beginRules8 } from '../../old-rules/rules-8.ts';
 import { addDay } from '../../tree/expiry.ts';
 import { adoptEarlierLosses } from '../../tree/link-losses.ts';
 import { dateInvitations } from '../accounts/invitations.ts';
@@ -67,6 +68,7 @@ export const clusterRules = {
       if (before < RULES_SINCE.liveLinks && version >= RULES_SINCE.liveLinks) adoptEarlierLosses(tx.state);
       if (before < RULES_SINCE.closedRegistration && version >= RULES_SINCE.closedRegistration)
         dateInvitations(tx.state);
+      if (before < 8 && version >= 8) beginRules8(tx.state);
       tx.emit({ type: 'upgraded', version });
     }
     return {};

@@ -7,7 +7,7 @@ import { SuspendedAccount } from '../../model/operators.ts';
 import type { User } from '../../model/records.ts';
 import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/offboarding.ts';
 import { endAppPasswords } from '../accounts/end-app-passwords.ts';
-import { endInvitationsOf } from '../accounts/invitations.ts';
+import { endInvitationsOf, revokeRedeemed } from '../accounts/invitations.ts';
 import { withdrawLoginCodes } from '../accounts/login-codes.ts';
 import { endLocksOf } from '../files/locks.ts';
 import { suspendLink } from '../gateway/links.ts';
@@ -16,6 +16,8 @@ import { retireOwn } from '../groups/computers.ts';
 /** Again: nothing changes. */
 export function suspend(tx: Transaction, user: User): void {
   const { state } = tx;
+  // Also for an account that was suspended under rules 7, which left these open.
+  revokeRedeemed(tx, user, state.invitations.values());
   if (isSuspended(state, user)) return;
   state.operators.addSuspension(new SuspendedAccount(user, tx.now, recordOnlyCopies(state, user)));
   tx.emit({ type: 'user_suspended', user_id: user.id });

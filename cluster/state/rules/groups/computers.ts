@@ -112,6 +112,7 @@ function retire(tx: Transaction, group: Group, daemon: Daemon): void {
   const { user, fingerprint, session } = daemon;
   const folders = daemon.folders.filter((folder) => folder.group === group);
   const keeper = state.keepers.get(group, daemon);
+  recordCopies(state, group, daemon);
   const hadCopies = removeSharers(state, group, [daemon], null);
   if (!hadCopies && folders.length === 0 && keeper === undefined && session === null) return;
   for (const folder of folders) removeFolder(state, folder);
@@ -125,6 +126,16 @@ function retire(tx: Transaction, group: Group, daemon: Daemon): void {
   addRetirement(state, new Retirement(group, key, tx.index, session?.id ?? ''));
   if (session !== null) state.setEpoch(group, tx.index);
   tx.emit({ type: 'computer_retired', group_id: group.id, user_id: user.id, fingerprint, barred: session !== null });
+}
+
+/** Records what a computer has before its retirement, so that its user's removal can name the last copies. */
+function recordCopies(state: State, group: Group, daemon: Daemon): void {
+  // The store's last copies are named when it is retired, and no file leaves the group with it.
+  if (state.version < RULES_SINCE.retiredHolders || daemon.shareCount === 0 || daemon.user.isStore) return;
+  state.tidy();
+  for (const id of new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers))) {
+    if (state.sharerSets.get(id).get(daemon)?.complete) state.sharerSets.addRetiredHolder(id, daemon.user);
+  }
 }
 
 export function addRetirement(state: State, retirement: Retirement): void {

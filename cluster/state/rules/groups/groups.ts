@@ -23,10 +23,10 @@ import { Group, Member, Request } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
 import type { Alone } from '../../queries/copy-queries.ts';
-import { linksOf, otherManagedGroups } from '../../queries/offboarding.ts';
+import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
 import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
-import { endInvitation, endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { endInvitation, endInvitationsInto, excludeFromInvitations, revokeRedeemed } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
 import { endLocksOf } from '../files/locks.ts';
 import { handOverSpools } from '../gateway/spools.ts';
@@ -136,12 +136,19 @@ export const groupRules = {
     }
     requireLastCopiesKnown(tx, member, last_copies);
     const ended_links = tx.state.version >= RULES_SINCE.operators ? linksOf(tx.state, member.user, [group]).length : 0;
+    const { revoked_invitations } = invitationEffects(
+      tx.state,
+      member.user,
+      invitationsInto(tx.state, group),
+      NO_VIEWER,
+    );
     removeMember(tx, member);
     return {
       ...(tx.state.version >= RULES_SINCE.closedRegistration &&
         member.user.groups.size === 0 && { was_last_group: true }),
       ...otherManagedGroups(tx.state, { manager: user, user: member.user, group }),
       ...(ended_links > 0 && { ended_links }),
+      ...(revoked_invitations && { revoked_invitations }),
     };
   },
 
@@ -231,6 +238,7 @@ export function handOver(tx: Transaction, member: Member, { keepsInvitations = f
 /** For a member who is not the owner. No invitation that exists now undoes it. */
 export function removeMember(tx: Transaction, member: Member): void {
   endMembership(tx, member, true);
+  revokeRedeemed(tx, member.user, invitationsInto(tx.state, member.group));
   excludeFromInvitations(tx.state, member.group, member.user);
 }
 

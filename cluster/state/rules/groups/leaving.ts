@@ -1,6 +1,7 @@
 // What becomes of a group's files when a member leaves, and of a user's files when the account is removed. Both take effect at once, and a
 // job deals with the files one by one.
 
+import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import { byNameAndAge } from '../../model/entries.ts';
@@ -27,11 +28,14 @@ export function endShares({ state }: Transaction, group: Group, user: User): voi
 /** It rewrites no version. @param leaver as for `SharerSets.remove`. @returns whether the daemons shared anything in the group. */
 export function removeSharers(state: State, group: Group, all: readonly Daemon[], leaver: User | null): boolean {
   const daemons = all.filter(({ shareCount }) => shareCount > 0);
-  if (daemons.length === 0) return false;
+  const mayBeRetiredHolder =
+    leaver !== null && group.retirements !== null && state.version >= RULES_SINCE.retiredHolders;
+  if (daemons.length === 0 && !mayBeRetiredHolder) return false;
   state.tidy();
   const held = new Set<number>();
   for (const { sharers, kind, count } of state.tallies.of({ id: group.number })) {
     const set = state.sharerSets.get(sharers);
+    if (mayBeRetiredHolder && set.retiredHolders.includes(leaver.id)) held.add(sharers);
     for (const daemon of daemons.filter((one) => set.has(one))) {
       state.countShares(daemon, -count, kind === 'file');
       held.add(sharers);
@@ -59,7 +63,10 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
     if (files.length < limit)
       files.push(...(state.entries.select('sharers', condition, set.id, limit - files.length) as File[]));
   }
-  for (const file of files) state.entries.update(file, { sharers: state.sharerSets.of(group, file.sharers.values()) });
+  for (const file of files)
+    state.entries.update(file, {
+      sharers: state.sharerSets.of(group, file.sharers.values(), file.sharers.retiredHolders),
+    });
   for (const file of files.sort(byNameAndAge)) {
     if (file.isDeleted) continue;
     if (hasHoldJob(state, group) && isHeldAfterAll(tx, file)) continue;

@@ -515,7 +515,8 @@ test("an operator's invitation does not readmit a removed member, and ends with 
   firm.group('brief', 'dan');
   ok(firm.run('ops', 'operator_invite', { ...G, ...invitationOf('into g') }));
   ok(firm.run('ops', 'operator_invite', { group_id: 'brief', ...invitationOf('into brief') }));
-  ok(firm.join('eve', 'eve', codeOf('into g').id, 'into g'));
+  ok(firm.run('ops', 'operator_invite', { ...G, ...invitationOf('used') }));
+  ok(firm.join('eve', 'eve', codeOf('used').id, 'used'));
   ok(firm.run('bob', 'remove_member', { ...G, user_id: 'eve' }));
   safety.is(outcomeOf(firm.join('eve', 'eve', codeOf('into g').id, 'into g')), 'INVALID_INVITATION');
   ok(firm.run('dan', 'leave_group', { group_id: 'brief' }));

@@ -1,0 +1,35 @@
+// Tells the operator what a restore has undone. A backup cannot know what happened after it, so each step states the
+// access that is in force again, and the command that changes it.
+
+import { isOver } from '../state/access/open-invitations.ts';
+import type { State } from '../state/model/state.ts';
+
+const LISTED_MAX = 20;
+
+export function restoredAccessSteps(state: State, nowMs: number): string[] {
+  const { operators, factors, policy } = state;
+  const people = [...state.users.values()].filter(({ isStore }) => !isStore);
+  const active = people.filter((user) => operators.suspensionOf(user) === undefined);
+  const invitations = [...state.invitations.values()].filter((one) => !isOver(one, state.elapsed, nowMs));
+  const withRole = active.filter((user) => operators.roleOf(user) !== undefined);
+  const withApp = active.filter((user) => factors.authenticatorOf(user) !== undefined);
+  const time = `${new Date(state.now).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  return [
+    `Every suspension and removal after ${time} is undone. These accounts can log in: ${listOf(active)}. To shut one out again: mt trackerd users suspend <user_id>`,
+    withRole.length > 0 &&
+      `These accounts are operators: ${listOf(withRole)}. If one had lost the role: mt trackerd users operator <user_id> --off`,
+    invitations.length > 0 &&
+      `These invitations work, also if they were revoked or used up later: ${listOf(invitations)}. To end one: mt revoke_invitation <invitation_id>`,
+    !policy.byInvitation &&
+      'Anybody can create an account. If you had closed registration: mt trackerd limits --registration invited',
+    !policy.requiresSecondFactor &&
+      'A second factor is not required. If you had required it: mt trackerd limits --second-factor required',
+    `An authenticator app that was set up later is missing, and used recovery codes work again. These accounts have an app: ${listOf(withApp)}.`,
+  ].filter((step) => step !== false);
+}
+
+function listOf(records: readonly { readonly id: string }[]): string {
+  const ids = records.map(({ id }) => id).sort();
+  const rest = ids.length > LISTED_MAX ? ` and ${ids.length - LISTED_MAX} more` : '';
+  return `${ids.slice(0, LISTED_MAX).join(', ') || 'none'}${rest}`;
+}
