@@ -19,7 +19,10 @@ const PLAIN_NAME = /^[ -.0-[\]-~]+$/;
 const encoder = new TextEncoder();
 
 /** `user_id` and `group_id`: 1–64 of letters, digits, `.`, `_`, `-`, starting with a letter or digit. */
-export const idSchema = v.pipe(v.string(), v.maxLength(ID_LENGTH_MAX), v.regex(ID_PATTERN));
+export const idSchema: v.GenericSchema<Id> = v.pipe(v.string(), v.maxLength(ID_LENGTH_MAX), v.regex(ID_PATTERN));
+
+/** A user's or a group's id. The tag exists only for the compiler, which accepts a plain string, but no `DisplayName`. */
+export type Id = string & { readonly textKind?: 'id' };
 
 export function isValidFileName(name: string): boolean {
   if (name === '.' || name === '..') return false;
@@ -126,7 +129,7 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-export function requireId(kind: 'user' | 'group', text: string): string {
+export function requireId(kind: 'user' | 'group', text: string): Id {
   if (v.is(idSchema, text)) return text;
   throw new MtError(
     'INVALID_NAME',

@@ -5,7 +5,12 @@ import { formatSize } from './numbers.ts';
 const LOOSE_LISTED_MAX = 3;
 
 /** Returns why a group is not synced yet, as a sentence without its full stop. */
-export function whyWaiting({ cause, size, added_by, error }: WaitingGroup): string {
+export function whyWaiting({
+  cause,
+  size,
+  added_by,
+  error,
+}: Omit<WaitingGroup, 'added_by'> & { readonly added_by: string | null }): string {
   switch (cause) {
     case 'stranger':
       return `${added_by ?? 'Somebody'} has added you to it, and it has ${formatSize(size)}`;

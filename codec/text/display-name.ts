@@ -1,6 +1,11 @@
 // Display names: "Anna Müller" for the account `anna`. They are only shown. Commands, paths and rights use ids.
 // The page imports this file, so it uses no schema library.
+
+import type { Id } from '../ids.ts';
 import { maskBidi } from './bidi.ts';
+
+/** Text that shows a person, a group or the server. The compiler refuses it where an `Id` is expected. */
+export type DisplayName = string & { readonly textKind?: 'display name' };
 
 /** In code points. */
 export const DISPLAY_NAME_LENGTH_MAX = 64;
@@ -30,6 +35,7 @@ export function tidyDisplayName(typed: string): string {
  * Formats a name with its id: "Anna Müller (anna)". Anybody can take any name, so the id is shown wherever access is
  * given or audited.
  */
-export function nameWithId(id: string, name: string | null | undefined): string {
-  return name && name !== id ? `${name} (${id})` : id;
+export function nameWithId(id: Id, name: DisplayName | null | undefined): DisplayName {
+  const idText: string = id;
+  return name && name !== idText ? `${name} (${id})` : idText;
 }

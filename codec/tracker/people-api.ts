@@ -4,14 +4,14 @@ import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { INVITATION_GROUPS_MAX } from '../limits.ts';
-import { DISPLAY_NAME_LENGTH_MAX, displayNameProblem } from '../text/display-name.ts';
+import { DISPLAY_NAME_LENGTH_MAX, type DisplayName, displayNameProblem } from '../text/display-name.ts';
 import { isStoreSchema } from './store-api.ts';
 
 /** So that a page fits a frame: a group's row may have two names of 256 bytes, and an invitation's 16 ids. */
 export const GROUP_ROWS_MAX = 500;
 export const INVITATION_ROWS_MAX = 300;
 
-export const displayNameSchema = v.pipe(
+export const displayNameSchema: v.GenericSchema<DisplayName> = v.pipe(
   v.string(),
   v.maxLength(2 * DISPLAY_NAME_LENGTH_MAX),
   v.check((name) => displayNameProblem(name) === null, 'a display name'),

@@ -1,4 +1,6 @@
 // Every account of the server, for the names in the console's lists and for choosing a person.
+
+import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { ask } from '../api/server.ts';
 import { accounts, personLabel, personName } from '../state/names.ts';
@@ -12,7 +14,7 @@ export async function loadAccounts(): Promise<void> {
   if (asker === userId.value) accounts.value = found;
 }
 
-export async function findPerson(id: string): Promise<Person | null> {
+export async function findPerson(id: Id): Promise<Person | null> {
   // Ids are sorted, so the id without its last letter is a cursor just before it.
   for await (const person of peopleWith(id, id.slice(0, -1) || null)) if (person.user_id === id) return person;
   return null;
@@ -31,9 +33,9 @@ interface PersonSelectProps {
   readonly text: string;
   /** The text of the empty choice. Without it, somebody must be chosen. */
   readonly nobody?: string;
-  readonly except: string;
+  readonly except: Id;
   readonly value: string;
-  readonly onChange: (id: string) => void;
+  readonly onChange: (id: Id) => void;
 }
 
 export function PersonSelect({ text, nobody, except, value, onChange }: PersonSelectProps) {

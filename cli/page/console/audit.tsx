@@ -1,6 +1,7 @@
 // The audit trail, newest first, and its export. A row's sentence has ids only: a name may have changed since.
 import { useEffect, useId, useState } from 'preact/hooks';
 import type { AuditEvent } from '../../../codec/control/audit-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
@@ -19,13 +20,13 @@ const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle
 
 interface Filter {
   readonly since: number | null;
-  readonly user_id: string | null;
-  readonly group_id: string | null;
+  readonly user_id: Id | null;
+  readonly group_id: Id | null;
 }
 
 /** What the text of a field selects. */
 interface Choice {
-  readonly id: string | null;
+  readonly id: Id | null;
   /** Why it selects nothing. */
   readonly problem?: string;
 }
@@ -126,7 +127,7 @@ async function choiceOf(typed: string, kind: IdFilterProps['kind'], known: IdFil
  * Reports whether the trail has events of this id. Also true if the request fails, so that the list retries and shows
  * the error.
  */
-async function isInTrail(kind: IdFilterProps['kind'], id: string): Promise<boolean> {
+async function isInTrail(kind: IdFilterProps['kind'], id: Id): Promise<boolean> {
   const filter = { since: null, user_id: kind === 'account' ? id : null, group_id: kind === 'group' ? id : null };
   const page = await ask('operator_audit', { ...filter, after: null }).catch(() => null);
   return page === null || page.events.length > 0;

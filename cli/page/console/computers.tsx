@@ -1,6 +1,7 @@
 // The computers, browsers and app passwords of one person or of everybody, and the dialog for a lost or stolen one.
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { describeAppPassword, nameOf, presenceOf } from '../../render/computers.ts';
 import { ask } from '../api/server.ts';
 import { personLabel, personName } from '../state/names.ts';
@@ -11,7 +12,7 @@ import { counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
 import { Details, PagedList } from './pages.tsx';
 
 /** Lists a user's computers, or everybody's if `userId` is null. */
-export function ComputerList({ userId }: { userId: string | null }) {
+export function ComputerList({ userId }: { userId: Id | null }) {
   const load = async (after: string | null) => {
     const { computers, next } = await ask('operator_computers', { user_id: userId, after });
     return { rows: computers, next };

@@ -1,5 +1,6 @@
 // The server's groups as tick boxes. With many groups, a search finds those that are not shown.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { groupLabel, groupName } from '../state/names.ts';
 import { groups } from '../state/store.ts';
 import { SearchField } from './pages.tsx';
@@ -12,9 +13,9 @@ interface TicksProps {
   readonly ticked: readonly string[];
   readonly tickedMax?: number;
   /** The account whose groups are shown. Those that it owns get a label. */
-  readonly userId?: string;
+  readonly userId?: Id;
   /** Called on a click. A box changes only when `ticked` does. */
-  readonly onToggle: (groupId: string) => void;
+  readonly onToggle: (groupId: Id) => void;
 }
 
 export function GroupTicks({ legend, ticked, tickedMax = Infinity, userId, onToggle }: TicksProps) {

@@ -1,5 +1,6 @@
 // The dialogs for somebody who leaves: suspend at once, then remove with a successor. Or resume.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
@@ -8,9 +9,10 @@ import { go, groups } from '../state/store.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
 import { countCopies, counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
 
-export function SuspendDialog({ id }: { id: string }) {
+export function SuspendDialog({ id }: { id: Id }) {
   const name = personName(id);
   return (
     <ActionDialog
@@ -48,13 +50,14 @@ export function SuspendDialog({ id }: { id: string }) {
             fate="and will be unavailable meanwhile"
           />
           <ServerLogout plan={plan} />
+          <InvitationPreview name={name} plan={plan} />
         </>
       )}
     </ActionDialog>
   );
 }
 
-export function ResumeDialog({ id }: { id: string }) {
+export function ResumeDialog({ id }: { id: Id }) {
   const name = personName(id);
   const run = async (code: { otp?: string }) => {
     const { login_code, url } = await ask('operator_resume', { user_id: id, ...code });
@@ -74,7 +77,7 @@ export function ResumeDialog({ id }: { id: string }) {
   );
 }
 
-export function RemoveDialog({ id }: { id: string }) {
+export function RemoveDialog({ id }: { id: Id }) {
   const [chosen, setChosen] = useState('');
   const name = personName(id);
   const removal = { user_id: id, successor: chosen || null };
@@ -137,6 +140,7 @@ export function RemoveDialog({ id }: { id: string }) {
             </p>
           )}
           <ServerLogout plan={plan} />
+          <InvitationPreview name={name} plan={plan} />
         </>
       )}
     </ActionDialog>

@@ -1,4 +1,6 @@
 // The links of one person or of everybody. An operator sees no link's address, and paths only in their own groups.
+
+import type { Id } from '../../../codec/ids.ts';
 import type { OperatorLink } from '../../../codec/tracker/operator-rpc.ts';
 import { ask } from '../api/server.ts';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
@@ -14,7 +16,7 @@ const KINDS: Readonly<Record<OperatorLink['kind'], string>> = {
 };
 
 /** Lists a user's links, or everybody's if `userId` is null. */
-export function LinkList({ userId }: { userId: string | null }) {
+export function LinkList({ userId }: { userId: Id | null }) {
   const load = async (after: string | null) => {
     const { links, next } = await ask('operator_links', { user_id: userId, after });
     return { rows: links, next };

@@ -1,5 +1,6 @@
 // The dialogs that add a person to any group, take one out, or change a group's owner.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
@@ -8,10 +9,11 @@ import { userId } from '../state/store.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
 import { countCopies, counted, Effects, OnlyCopies } from './effects.tsx';
+import { InvitationPreview } from './invitation-effects.tsx';
 
 interface Membership {
-  readonly groupId: string;
-  readonly id: string;
+  readonly groupId: Id;
+  readonly id: Id;
 }
 
 export function AddDialog({ groupId, id }: Membership) {
@@ -63,6 +65,7 @@ export function TakeOutDialog({ groupId, id }: Membership) {
             ]}
           />
           <OnlyCopies copies={plan} fate="and will be lost" />
+          <InvitationPreview name={name} plan={plan} />
         </>
       )}
     </ActionDialog>
@@ -73,15 +76,7 @@ export function TakeOutDialog({ groupId, id }: Membership) {
  * The dialog that changes a group's owner.
  * @param isLeaving the operator tried to remove the owner, which needs another owner first.
  */
-export function OwnerDialog({
-  groupId,
-  owner,
-  isLeaving = false,
-}: {
-  groupId: string;
-  owner: string;
-  isLeaving?: boolean;
-}) {
+export function OwnerDialog({ groupId, owner, isLeaving = false }: { groupId: Id; owner: Id; isLeaving?: boolean }) {
   const [chosen, setChosen] = useState('');
   const run = async (code: { otp?: string }) => {
     await ask('operator_add_member', { group_id: groupId, user_id: chosen, role: 'owner', ...code });

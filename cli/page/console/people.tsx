@@ -1,5 +1,6 @@
 // Every account, and the invitation for somebody new.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
@@ -67,8 +68,7 @@ export function detailsOf({
 
 function InviteDialog() {
   const [chosen, setChosen] = useState<readonly string[]>([]);
-  const toggle = (id: string) =>
-    setChosen(chosen.includes(id) ? chosen.filter((other) => other !== id) : [...chosen, id]);
+  const toggle = (id: Id) => setChosen(chosen.includes(id) ? chosen.filter((other) => other !== id) : [...chosen, id]);
   const run = async (code: { otp?: string }) => {
     const [group_id = null, ...further_groups] = chosen;
     const groups = { group_id, ...(further_groups.length > 0 && { further_groups }) };

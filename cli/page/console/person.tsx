@@ -1,5 +1,6 @@
 // One person: what an operator can do to the account, and its groups, computers and links.
 import { useEffect, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import type { AnswerError } from '../api/server.ts';
 import { NameButton } from '../people/display-name.tsx';
@@ -19,7 +20,7 @@ import { changeCount, Details } from './pages.tsx';
 import { detailsOf } from './people.tsx';
 import { ResetAppDialog, ResetPasswordDialog } from './resets.tsx';
 
-export function PersonView({ id }: { id: string }) {
+export function PersonView({ id }: { id: Id }) {
   const [person, setPerson] = useState<Person | null | undefined>(undefined);
   const [problem, setProblem] = useState<AnswerError | null>(null);
   useEffect(() => {
@@ -37,7 +38,7 @@ export function PersonView({ id }: { id: string }) {
   }, [changeCount.value]);
   if (person === undefined || problem !== null) return <Loading problem={problem} />;
   if (person === null) return <p class="quiet none">There is no account named {id}.</p>;
-  const toggle = (groupId: string) => {
+  const toggle = (groupId: Id) => {
     const isOwner = groups.value?.some(({ group_id, owner }) => group_id === groupId && owner === id);
     if (isOwner) openAction(<OwnerDialog groupId={groupId} owner={id} isLeaving />);
     else if (person.groups.includes(groupId)) openAction(<TakeOutDialog groupId={groupId} id={id} />);

@@ -1,4 +1,6 @@
 // The dialogs for a forgotten password and a lost phone. Their secrets are shown once.
+
+import type { Id } from '../../../codec/ids.ts';
 import { ask } from '../api/server.ts';
 import { personLabel, personName } from '../state/names.ts';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
@@ -6,11 +8,11 @@ import { ActionDialog } from './action.tsx';
 import { counted, Effects, ServerLogout } from './effects.tsx';
 
 /** Previews a reset as a suspension, which logs out the same computers. */
-const previewLogout = (id: string) => ask('operator_suspend', { user_id: id, dry_run: true });
+const previewLogout = (id: Id) => ask('operator_suspend', { user_id: id, dry_run: true });
 const logoutLine = (count: number) =>
   counted(count, 'login', ['on a computer or browser ends', 'on computers and browsers end']);
 
-export function ResetPasswordDialog({ id }: { id: string }) {
+export function ResetPasswordDialog({ id }: { id: Id }) {
   const name = personName(id);
   return (
     <ActionDialog
@@ -70,7 +72,7 @@ export function ResetPasswordDialog({ id }: { id: string }) {
   );
 }
 
-export function ResetAppDialog({ id }: { id: string }) {
+export function ResetAppDialog({ id }: { id: Id }) {
   return (
     <ActionDialog
       title={`Reset the second factor of ${personLabel(id)}`}
@@ -96,7 +98,7 @@ export function ResetAppDialog({ id }: { id: string }) {
 }
 
 /** Shows a login code to pass on. @param code its URL at the gateway, if there is one. */
-export function LoginCode({ id, code }: { id: string; code: string }) {
+export function LoginCode({ id, code }: { id: Id; code: string }) {
   return (
     <>
       <p>

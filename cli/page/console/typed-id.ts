@@ -1,4 +1,6 @@
 // Finds the account or group that an operator means by a typed id or name.
+
+import type { Id } from '../../../codec/ids.ts';
 import { nameWithId, tidyDisplayName } from '../../../codec/text/display-name.ts';
 
 /** The syntax of an id. The server would refuse any other text as a malformed request. */
@@ -12,7 +14,7 @@ const ID = /^[A-Za-z0-9][\w.-]{0,63}$/;
 export async function idsMeantBy(
   typed: string,
   known: ReadonlyMap<string, string | null>,
-  isInTrail: (id: string) => Promise<boolean>,
+  isInTrail: (id: Id) => Promise<boolean>,
 ): Promise<string[]> {
   const text = tidyDisplayName(typed);
   if (known.has(text) || (ID.test(text) && (await isInTrail(text)))) return [text];

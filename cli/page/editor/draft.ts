@@ -1,6 +1,7 @@
 // The text that a user is editing, and the version that it is based on. Nothing here changes the text, so no refusal can lose it.
 import { computed, type Signal, signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
@@ -35,7 +36,7 @@ export class EncodingError extends AnswerError {
 }
 
 export class Draft {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly file: ViewedFile;
   readonly authorId = userId.value;
   readonly text: Signal<string>;
@@ -48,7 +49,7 @@ export class Draft {
    * @param chosen the encoding that the user chose in the viewer.
    * @throws AnswerError if a save could damage the file.
    */
-  static async open(groupId: string, file: ViewedFile, chosen: string | undefined): Promise<Draft> {
+  static async open(groupId: Id, file: ViewedFile, chosen: string | undefined): Promise<Draft> {
     const name = lastNameOf(file.path);
     const bytes = await readBytes(await file.locate(), TEXT_BYTES_MAX + 1, null);
     if (bytes.length > TEXT_BYTES_MAX)
@@ -59,7 +60,7 @@ export class Draft {
     return new Draft(groupId, file, base);
   }
 
-  constructor(groupId: string, file: ViewedFile, base: TextFile) {
+  constructor(groupId: Id, file: ViewedFile, base: TextFile) {
     this.groupId = groupId;
     this.file = file;
     this.#base = base;

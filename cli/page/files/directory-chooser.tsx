@@ -1,11 +1,13 @@
 // Walks through a group's directories, one level at a time.
+
+import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { childrenOf, useListing } from '../state/listing.ts';
 import { Loading } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
 interface ChooserProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly directory: string;
   readonly onChoose: (directory: string) => void;
   /** Directories that are not offered. */

@@ -1,5 +1,6 @@
 // Opens the viewer's text in the editor, or shows why a save would fail. The server checks each save again.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
@@ -14,7 +15,7 @@ import { attempt } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { viewedFileOf } from './viewed-file.ts';
 
-export function EditButton({ groupId, entry }: { groupId: string; entry: EntryRow }) {
+export function EditButton({ groupId, entry }: { groupId: Id; entry: EntryRow }) {
   const file = viewedFileOf(groupId, entry);
   const shown = shownText.value;
   const { submit } = useSubmit(() =>
@@ -33,13 +34,13 @@ export function EditButton({ groupId, entry }: { groupId: string; entry: EntryRo
   );
 }
 
-async function requireUnlocked(group_id: string, { path }: EntryRow): Promise<void> {
+async function requireUnlocked(group_id: Id, { path }: EntryRow): Promise<void> {
   const lock = (await ask('list_locks', { group_id })).locks.find((one) => one.path === path);
   if (lock && lock.user_id !== userId.value)
     throw refusal(`${personName(lock.user_id)} has locked ${lastNameOf(path)}`, 'You can edit it once it is unlocked.');
 }
 
-async function requireSynced(groupId: string, { path, state, local_path }: EntryRow): Promise<void> {
+async function requireSynced(groupId: Id, { path, state, local_path }: EntryRow): Promise<void> {
   const name = lastNameOf(path);
   const { folders } = await ask('list_folder_roots', {});
   if (!folders.some(({ group_id, mode }) => group_id === groupId && mode === 'two-way'))

@@ -1,5 +1,6 @@
 // The setting for who may change a group's files: their publishers, or every member.
 
+import type { Id } from '../../../codec/ids.ts';
 import { ask } from '../api/server.ts';
 import { useAnswer } from '../state/live.tsx';
 import { manages, userId } from '../state/store.ts';
@@ -8,20 +9,20 @@ import { attempt } from '../widgets/notices.tsx';
 const REFRESH_MS = 5_000;
 
 /** Returns a predicate: whether the user may replace, restore and remove a publisher's files. */
-export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
+export function useMayChange(groupId: Id): (publisher: string | null | undefined) => boolean {
   const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
   const isManager = manages(groupId);
   if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
   return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
 }
 
-export function useRole(groupId: string): string | undefined {
+export function useRole(groupId: Id): string | undefined {
   const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
   return answer?.members.find(({ user_id }) => user_id === userId.value)?.role;
 }
 
 interface EditsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly isManager: boolean;
   readonly everyone: boolean;
   readonly onChanged: () => Promise<void>;

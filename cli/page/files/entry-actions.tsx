@@ -1,6 +1,7 @@
 // New folder, rename, move and delete.
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
@@ -15,7 +16,7 @@ import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkButton } from './links.tsx';
 
-export function NewFolderButton({ groupId, directory }: { groupId: string; directory: string }) {
+export function NewFolderButton({ groupId, directory }: { groupId: Id; directory: string }) {
   const create = (name: string) => ask('make_directory', { group_id: groupId, path: childOf(directory, name) });
   return (
     <DialogButton
@@ -32,7 +33,7 @@ export function NewFolderButton({ groupId, directory }: { groupId: string; direc
 }
 
 interface ActionsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entries: readonly EntryRow[];
   readonly canEdit: boolean;
   readonly onDone: () => void;
@@ -147,7 +148,7 @@ function NameDialog({ title, action, name: before, onName, onClose }: NameProps)
 }
 
 interface MoveProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly what: string;
   readonly moved: readonly string[];
   readonly onMove: (directory: string) => Promise<void>;

@@ -1,12 +1,13 @@
 // A hyperlink to a file or a directory from outside its listing.
 import type { ComponentChildren, JSX } from 'preact';
+import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { localGroups } from '../state/store.ts';
 import { hrefOf } from './files.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 
 interface EntryLinkProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly isDirectory: boolean;
   /** Called before the viewer opens. */
@@ -33,6 +34,6 @@ export function EntryLink({ groupId, path, isDirectory, onOpen, children }: Entr
   );
 }
 
-export function LinkedFile({ groupId }: { groupId: string }): JSX.Element {
+export function LinkedFile({ groupId }: { groupId: Id }): JSX.Element {
   return <OpenFile groupId={groupId} entries={[]} hasFolder={localGroups.value.includes(groupId)} onLast={null} />;
 }

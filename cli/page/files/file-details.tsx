@@ -1,5 +1,6 @@
 // What the viewer shows behind "Details": a file's place, its holders and its hash.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { formatSize, percentOf, plural } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
@@ -11,10 +12,10 @@ import { formatWhen } from '../widgets/when.ts';
 const REFRESH_MS = 5_000;
 
 interface DetailsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entry: EntryRow;
 }
-type FileRef = { readonly group_id: string; readonly file_name: string };
+type FileRef = { readonly group_id: Id; readonly file_name: string };
 
 export function FileDetails({ groupId, entry }: DetailsProps) {
   const { path, file, local_path, changed_at, editor } = entry;

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { isOpenable } from '../../../codec/http/file-types.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask, request } from '../api/server.ts';
@@ -30,7 +31,7 @@ import { viewedFileOf } from './viewed-file.ts';
 const LOCKS_MS = 3_000;
 
 interface FileViewerProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly entries: readonly EntryRow[];
   readonly hasFolder: boolean;
@@ -68,7 +69,7 @@ export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileVi
 }
 
 interface ButtonsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entry: EntryRow;
   readonly mayChange: boolean;
   readonly hasFolder: boolean;

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { isMostlyPictures, isPicture } from '../../../codec/http/pictures.ts';
+import type { Id } from '../../../codec/ids.ts';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
@@ -36,12 +37,12 @@ const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> =
   outdated: ['computer', 'Outdated'],
 };
 
-export function hrefOf(groupId: string, directory: string): string {
+export function hrefOf(groupId: Id, directory: string): string {
   return hrefTo('group', groupId, 'files', ...directory.split('/').filter(Boolean));
 }
 
 interface FileManagerProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly directory: string;
   /** Whether entries can be made, moved and deleted: through a two-way folder on this computer, or a gateway. */
   readonly canEdit: boolean;
@@ -159,7 +160,7 @@ export function FileManager(props: FileManagerProps) {
 }
 
 interface ViewProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entries: readonly EntryRow[];
   readonly isSearch: boolean;
   readonly canEdit: boolean;
@@ -291,7 +292,7 @@ function Marks({ entry: { state }, lock }: { entry: EntryRow; lock: LockRow | un
   );
 }
 
-function Breadcrumb({ groupId, directory }: { groupId: string; directory: string }) {
+function Breadcrumb({ groupId, directory }: { groupId: Id; directory: string }) {
   const names = directory.split('/').filter(Boolean);
   return (
     <nav class="breadcrumb" aria-label="Path">
@@ -316,7 +317,7 @@ function Cells({
   lock,
   onOpen,
 }: {
-  groupId: string;
+  groupId: Id;
   entry: EntryRow;
   isSearch: boolean;
   isStopped: boolean;
@@ -375,7 +376,7 @@ function Cells({
   );
 }
 
-function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow; canEdit: boolean }) {
+function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; canEdit: boolean }) {
   const { path, kind, state } = entry;
   if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => save(groupId, path)} />;
   const file = { group_id: groupId, file_name: fileNameOf(path), version: null };

@@ -1,6 +1,7 @@
 // A listing as tiles with thumbnails. A link's page has the same markup and grid.css (daemon/gateway/http/link-pages.ts).
 import type { ComponentChildren } from 'preact';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import type { Query } from '../state/listing.ts';
 import { Icon } from '../widgets/icons.tsx';
@@ -37,7 +38,7 @@ export function SortMenu({ sorting, onSort }: { sorting: Sorting; onSort: (sorti
 }
 
 interface TileProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entry: EntryRow;
   /** A directory's URL; null for a file. */
   readonly href: string | null;

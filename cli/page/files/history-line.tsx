@@ -1,6 +1,7 @@
 // One line of a group's history: a single change, or a burst that opens to show its changes.
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import type { Line } from '../../render/activity-feed.ts';
 import { type Burst, burstsOf, describeBurst, wordsAroundPath } from '../../render/bursts.ts';
@@ -13,7 +14,7 @@ import { isUndoable } from './undo.tsx';
 const FILES_PER_STEP = 50;
 
 interface LineProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly line: Line;
   /** null for a reader. */
   readonly actions: {
@@ -100,7 +101,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
   );
 }
 
-function LinkedWords({ groupId, single }: { groupId: string; single: Burst<Activity> }): JSX.Element {
+function LinkedWords({ groupId, single }: { groupId: Id; single: Burst<Activity> }): JSX.Element {
   const { present_path, is_directory } = single.rows[0]!;
   if (present_path === null) return <>{describeBurst(single)}</>;
   const [before, after] = wordsAroundPath(single);

@@ -1,6 +1,7 @@
 // What happened in a group, newest first, with filters by person and by folder.
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import { ActivityFeed, type Shown } from '../../render/activity-feed.ts';
 import { AnswerError, ask } from '../api/server.ts';
@@ -18,7 +19,7 @@ import { UndoDialog } from './undo.tsx';
 
 const HISTORY_MS = 5_000;
 
-export function HistoryView({ groupId }: { groupId: string }): JSX.Element {
+export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
   const [person, setPerson] = useState('');
   const [directory, setDirectory] = useState('');
   const [showsSnapshots, setShowsSnapshots] = useState(false);
@@ -74,7 +75,7 @@ export function HistoryView({ groupId }: { groupId: string }): JSX.Element {
 }
 
 interface ChangesProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly person: string | null;
   readonly directory: string;
   readonly canEdit: boolean;
@@ -153,7 +154,7 @@ export function NoActivity({ problem }: { problem: AnswerError | null }): JSX.El
 }
 
 interface FolderFilterProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly first: string;
   readonly onChoose: (directory: string) => void;
   readonly onClose: () => void;

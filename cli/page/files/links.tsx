@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { MadeLink } from '../../../codec/control/link-control.ts';
+import type { Id } from '../../../codec/ids.ts';
 import {
   LINK_DAYS_DEFAULT,
   LINK_TTL_MS_MAX,
@@ -44,12 +45,12 @@ const MODES: Readonly<Record<LinkMode, string>> = {
   upload: 'Add files, and see none',
 };
 
-export function useLinks(groupId: string) {
+export function useLinks(groupId: Id) {
   return useAnswer('list_links', { group_id: groupId }, REFRESH_MS);
 }
 
 /** The "Make a link" button. It is shown only to those who may create links, once a gateway runs. */
-export function LinkButton({ groupId, entry }: { groupId: string; entry: Pick<EntryRow, 'path' | 'kind'> }) {
+export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryRow, 'path' | 'kind'> }) {
   const { answer } = useLinks(groupId);
   if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;
   return (
@@ -65,7 +66,7 @@ function LinkDialog({
   mayLive,
   onClose,
 }: {
-  groupId: string;
+  groupId: Id;
   entry: Pick<EntryRow, 'path' | 'kind'>;
   mayLive: boolean;
   onClose: () => void;
@@ -138,7 +139,7 @@ function LinkDialog({
   );
 }
 
-export function LinksView({ groupId: group_id }: { groupId: string }) {
+export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (answer === null) return <Loading problem={problem} />;
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
@@ -208,7 +209,7 @@ export function LinksView({ groupId: group_id }: { groupId: string }) {
 }
 
 interface ExtendProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly link: LinkRow;
   readonly onExtended: () => Promise<void>;
   readonly onClose: () => void;
@@ -261,7 +262,7 @@ function DaysField({ min, value, onInput }: { min: number; value: string; onInpu
 }
 
 /** Shows what is at the link's last path before it binds the link to that. */
-function ResumeButton({ groupId, link, onResumed }: { groupId: string; link: LinkRow; onResumed: () => void }) {
+function ResumeButton({ groupId, link, onResumed }: { groupId: Id; link: LinkRow; onResumed: () => void }) {
   const [found, setFound] = useState<Result<ControlApi, 'preview_link'> | null>(null);
   const named = { group_id: groupId, link_id: link.link_id };
   const what = link.path || 'all files';

@@ -1,4 +1,6 @@
 // File locks: who holds one, and taking or ending it.
+
+import type { Id } from '../../../codec/ids.ts';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { ask } from '../api/server.ts';
 import { personName } from '../state/names.ts';
@@ -14,7 +16,7 @@ export function lockedBy({ user_id }: LockRow): string {
 }
 
 interface LockProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly lock: LockRow | undefined;
   readonly onChanged: () => Promise<void>;

@@ -1,6 +1,7 @@
 // The viewer above a listing, while the address names a file.
 import { signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { isEditing } from '../editor/editing.ts';
 import { viewedPath } from '../viewer/address.ts';
 import { lazy } from '../viewer/lazy.tsx';
@@ -15,7 +16,7 @@ addEventListener('hashchange', () => {
 });
 
 interface OpenFileProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   /** The listing, in the order in which it is shown. */
   readonly entries: readonly EntryRow[];
   readonly hasFolder: boolean;

@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import type { Purged } from '../../../codec/control/purge-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
 import { type AnswerError, ask, request } from '../api/server.ts';
@@ -22,7 +23,7 @@ interface Plan extends Purged {
 }
 
 interface PurgeProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly row: TrashRow;
   readonly onClose: () => void;
   readonly onPurged: () => Promise<void>;
@@ -108,7 +109,7 @@ function Refusal({ path, problem }: { path: string; problem: AnswerError | null 
   );
 }
 
-async function planOf(group_id: string, { path, is_directory }: TrashRow): Promise<Plan> {
+async function planOf(group_id: Id, { path, is_directory }: TrashRow): Promise<Plan> {
   const [purged, { rule }, { was_stored }] = await Promise.all([
     ask('preview_purge', { group_id, path }),
     // A rule for directories matches only a path below a directory that no longer exists.

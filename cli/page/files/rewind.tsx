@@ -1,6 +1,7 @@
 // Rewinds the group after a preview of the effect, and lists and takes snapshots.
 import { useEffect, useState } from 'preact/hooks';
 import type { Rewound } from '../../../codec/control/rewind-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import type { Moment, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { type AnswerError, ask } from '../api/server.ts';
@@ -14,7 +15,7 @@ import { formatWhen } from '../widgets/when.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
 
 interface RewindProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly to: Moment;
   /** Only this directory, and only this user's changes. */
   readonly path?: string | null;
@@ -110,7 +111,7 @@ function nameFiles(paths: readonly string[]): string {
   return paths.length === 1 ? paths[0]! : `${paths[0]} and ${plural(paths.length - 1, 'other file')}`;
 }
 
-export function Snapshots({ groupId: group_id, canEdit }: { groupId: string; canEdit: boolean }) {
+export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit: boolean }) {
   const [answer, setAnswer] = useState<{ snapshots: SnapshotRow[] } | null>(null);
   const [problem, setProblem] = useState<AnswerError | null>(null);
   // Not polled, because the trackers read every file of every snapshot for it.

@@ -2,6 +2,7 @@
 import { useEffect } from 'preact/hooks';
 import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
@@ -16,7 +17,7 @@ import { useSubmit } from '../widgets/submit.ts';
 const COPIES_MS = 5_000;
 
 interface SpaceProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly entries: readonly EntryRow[];
   readonly onDone: () => void;
 }
@@ -50,7 +51,7 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
 }
 
 /** Pins paths without waiting, since the rows show the download. @returns whether it succeeded. */
-export function pin(group_id: string, paths: string[]): Promise<boolean> {
+export function pin(group_id: Id, paths: string[]): Promise<boolean> {
   return attempt(async () => {
     const { files, size } = await ask('pin', { group_id, paths, detach: true });
     tell(`Keeping ${plural(files, 'file')} (${formatSize(size)}) on this computer.`);
@@ -59,7 +60,7 @@ export function pin(group_id: string, paths: string[]): Promise<boolean> {
 }
 
 /** Frees paths. If files stay, a dialog shows the reasons. @returns whether it succeeded. */
-export function free(group_id: string, paths: string[]): Promise<boolean> {
+export function free(group_id: Id, paths: string[]): Promise<boolean> {
   return attempt(async () => {
     const result = await ask('free', { group_id, paths });
     const text = freedText({
@@ -84,7 +85,7 @@ export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
  * Warns of a group's files with too few copies.
  * @param progress changes when a computer has caught up, which rechecks the warning without waiting for the next poll.
  */
-export function CopyWarning({ groupId, progress }: { groupId: string; progress: string }) {
+export function CopyWarning({ groupId, progress }: { groupId: Id; progress: string }) {
   const { answer, problem, refresh } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
   const warnings = problem ? [] : copyWarnings(answer);
   useEffect(() => {

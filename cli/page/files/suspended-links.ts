@@ -1,4 +1,6 @@
 // A live link is suspended when its entry is deleted or replaced, and a restore does not resume it.
+
+import type { Id } from '../../../codec/ids.ts';
 import { ask } from '../api/server.ts';
 import { tellFailed } from '../widgets/notices.tsx';
 
@@ -6,7 +8,7 @@ import { tellFailed } from '../widgets/notices.tsx';
  * Warns of such suspended links at, below or above a path ('' for the whole group). It runs after a successful undo,
  * restore or rewind, so it ignores failures.
  */
-export async function warnOfSuspendedLinks(groupId: string, around: string): Promise<void> {
+export async function warnOfSuspendedLinks(groupId: Id, around: string): Promise<void> {
   const listed = await ask('list_links', { group_id: groupId }).catch(() => null);
   const paths = (listed?.links ?? [])
     .filter(({ suspension }) => suspension === 'deleted' || suspension === 'replaced')

@@ -3,6 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { ask } from '../api/server.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 
@@ -17,7 +18,7 @@ const RETRY_MS = 10_000;
 const waiting = new Map<Element, () => Promise<void>>();
 let runningCount = 0;
 
-export function Thumbnail({ groupId, entry }: { groupId: string; entry: EntryRow }) {
+export function Thumbnail({ groupId, entry }: { groupId: Id; entry: EntryRow }) {
   const { path, kind, file } = entry;
   const element = useRef<HTMLSpanElement>(null);
   const [image, setImage] = useState<string | null>(null);

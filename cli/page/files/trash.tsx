@@ -1,6 +1,7 @@
 // The group's deleted files. A deleted directory is one row, which one click restores. The owner can purge it.
 import { useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
@@ -15,7 +16,7 @@ import { warnOfSuspendedLinks } from './suspended-links.ts';
 const REFRESH_MS = 3_000;
 const ROWS_PER_STEP = 100;
 
-export function TrashView({ groupId }: { groupId: string }) {
+export function TrashView({ groupId }: { groupId: Id }) {
   const [limit, setLimit] = useState(ROWS_PER_STEP);
   const [isBusy, setIsBusy] = useState(false);
   // The dialog belongs to no row, because its row may leave the list while it is open.

@@ -1,6 +1,7 @@
 // Undoes one change of the history, after a preview of the effect.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { Activity, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
 import { type AnswerError, ask } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
@@ -27,7 +28,7 @@ export function isUndoable({ type }: Activity): boolean {
 }
 
 interface UndoProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly row: Activity;
   /** The row's sentence. */
   readonly label: string;

@@ -1,4 +1,6 @@
 // A file's versions, newest first. An earlier one can be downloaded or restored.
+
+import type { Id } from '../../../codec/ids.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
@@ -11,7 +13,7 @@ import { formatWhen } from '../widgets/when.ts';
 const REFRESH_MS = 5_000;
 
 interface VersionsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly mayRestore: boolean;
   readonly onDownload: (version: number) => void;

@@ -1,5 +1,6 @@
 // A group's file for the viewer, whether it is on this computer or only in the group.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { ask, request } from '../api/server.ts';
 import { childrenOf } from '../state/listing.ts';
 import { hrefTo } from '../state/store.ts';
@@ -7,7 +8,7 @@ import { addressOf } from '../viewer/address.ts';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
 import type { Neighbour, ViewedFile } from '../viewer/source.tsx';
 
-export function viewedFileOf(group_id: string, entry: EntryRow): ViewedFile {
+export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
   const { path, size, changed_at, file } = entry;
   const body = JSON.stringify({ group_id, path });
   const isGroups = entry.local_path === null || entry.state === 'synced' || entry.state === 'here';
@@ -24,7 +25,7 @@ export function viewedFileOf(group_id: string, entry: EntryRow): ViewedFile {
   };
 }
 
-function neighbourAt(group_id: string, path: string, isDirectory: boolean): Neighbour {
+function neighbourAt(group_id: Id, path: string, isDirectory: boolean): Neighbour {
   return {
     href: isDirectory ? hrefTo('group', group_id, 'files', ...path.split('/')) : addressOf(path),
     find: async (signal) => {

@@ -2,6 +2,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { ask } from '../api/server.ts';
@@ -20,7 +21,7 @@ import { formatWhen } from '../widgets/when.ts';
 const CONTEXT_LINES = 3;
 
 interface ConflictProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly original: string;
   readonly onResolved: () => void;

@@ -1,5 +1,6 @@
 // A folder's conflicts. However many there are, they take one line, which opens the list.
 import { useEffect, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { groupName } from '../state/names.ts';
 import { lazy } from '../viewer/lazy.tsx';
@@ -22,7 +23,7 @@ interface Conflict {
 }
 
 interface Props {
-  readonly groupId: string;
+  readonly groupId: Id;
   /** Not empty. */
   readonly conflicts: readonly Conflict[];
   readonly onChanged: () => Promise<void>;

@@ -1,6 +1,7 @@
 // The set-up after a login on a computer that has no folder yet: choose a top folder, and start at login.
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { AtLogin } from '../../desktop/web/answers.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
@@ -22,7 +23,7 @@ interface FirstRun {
   /** `entering` keeps the welcome on the screen while a login is under way. */
   readonly step: 'entering' | 'folder' | 'at-login' | 'done';
   /** The invitation's group. */
-  readonly groupId?: string | null;
+  readonly groupId?: Id | null;
   readonly folder?: string;
   /** The daemon's advice about that folder. */
   readonly note?: string;
@@ -41,7 +42,7 @@ export function followFirstRun(): void {
 
 /** Runs a login, and begins the set-up unless the user has a folder here. @param logIn returns the group that it has joined. */
 export async function logInAndSetUp(
-  user: { user_id: string; password: string },
+  user: { user_id: Id; password: string },
   logIn: () => Promise<string | null>,
 ): Promise<void> {
   let next: FirstRun | null = null;
@@ -118,7 +119,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
     );
   }
   if (isNaming) {
-    const onSynced = (groupId: string, folder: string) => {
+    const onSynced = (groupId: Id, folder: string) => {
       setNamed(new Map(named).set(groupId, folder));
       setIsNaming(false);
     };
@@ -158,7 +159,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
 
 interface GroupFolderProps {
   readonly groupIds: readonly string[];
-  readonly onSynced: (groupId: string, folder: string) => void;
+  readonly onSynced: (groupId: Id, folder: string) => void;
   /** The button that leaves this step. */
   readonly children: preact.ComponentChildren;
 }

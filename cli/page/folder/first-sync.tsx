@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
 import type { Comparison, FirstSync } from '../../../codec/control/preview-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import {
   comparisonNotes,
   describeFinding,
@@ -18,7 +19,7 @@ import { Dialog } from '../widgets/dialog.tsx';
 import { choose } from '../widgets/question.tsx';
 
 interface Question {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly first: FirstSync;
   readonly title: string;
@@ -36,14 +37,14 @@ export interface FirstSyncFlow {
    * @returns false if the user went back.
    * @throws AnswerError
    */
-  readonly start: (groupId: string, path: string) => Promise<boolean>;
+  readonly start: (groupId: Id, path: string) => Promise<boolean>;
 }
 
 export function useFirstSync(): FirstSyncFlow {
   const [open, setOpen] = useState<DialogProps | null>(null);
   const confirm = (question: Question): Promise<boolean> =>
     new Promise<boolean>((onAnswer) => setOpen({ ...question, onAnswer })).finally(() => setOpen(null));
-  const start = async (groupId: string, path: string): Promise<boolean> => {
+  const start = async (groupId: Id, path: string): Promise<boolean> => {
     const first = await previewWithOffer(groupId, path);
     const { remarks, selection } = first ? await whatFits(groupId, path) : { remarks: [], selection: null };
     const mustAsk = first !== null && first.files + remarks.length > 0;
@@ -55,7 +56,7 @@ export function useFirstSync(): FirstSyncFlow {
 }
 
 /** Previews a first sync, after offering to apply the directory's .gitignore. */
-async function previewWithOffer(group_id: string, path: string): Promise<FirstSync | null> {
+async function previewWithOffer(group_id: Id, path: string): Promise<FirstSync | null> {
   const { first } = await ask('preview_sync', { group_id, path });
   if (!first?.unused_gitignore?.may_turn_on) return first;
   const choices = ['Sync them too', 'Leave them out'];
@@ -65,7 +66,7 @@ async function previewWithOffer(group_id: string, path: string): Promise<FirstSy
   return (await ask('preview_sync', { group_id, path })).first;
 }
 
-async function whatFits(group_id: string, path: string): Promise<{ remarks: string[]; selection: Selection | null }> {
+async function whatFits(group_id: Id, path: string): Promise<{ remarks: string[]; selection: Selection | null }> {
   // Trackers of an earlier release have no totals.
   const fetch = await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null);
   if (fetch?.fits !== false) return { remarks: [], selection: null };

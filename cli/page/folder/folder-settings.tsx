@@ -1,6 +1,7 @@
 // A synced folder's settings: which directories this computer holds, and the ignore rules.
 import { useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { liftingText, matchesText, noMatchText, withSeparators } from '../../render/ignore-rules.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
@@ -21,7 +22,7 @@ import type { SyncedFolder } from './team-folder.tsx';
 const REFRESH_MS = 10_000;
 
 interface SettingsProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly folder: SyncedFolder | null;
   readonly isManager: boolean;
   readonly onChanged: () => Promise<void>;
@@ -73,7 +74,7 @@ function isChosen(path: string, selection: Selection): boolean {
 }
 
 interface DirectoriesProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly directory: string;
   readonly selection: Selection;
   readonly onSelect: (path: string, isOn: boolean) => void;
@@ -145,7 +146,7 @@ function ruleOf(typed: string, root: string | null): string {
 }
 
 /** Prompts before a group's rule is removed or negated. That publishes other members' files, which cannot be undone. */
-async function confirmLifting(groupId: string, pattern: string): Promise<boolean> {
+async function confirmLifting(groupId: Id, pattern: string): Promise<boolean> {
   const choices = ['Go back', 'Share them'];
   return (
     (await choose(`Share the files that match ${pattern}?`, liftingText(groupName(groupId), [pattern]), choices)) ===
@@ -154,15 +155,7 @@ async function confirmLifting(groupId: string, pattern: string): Promise<boolean
 }
 
 /** Lists and edits the ignore rules. @param root the synced folder, if there is one. */
-export function IgnoreRules({
-  groupId,
-  isManager,
-  root,
-}: {
-  groupId: string;
-  isManager: boolean;
-  root: string | null;
-}) {
+export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManager: boolean; root: string | null }) {
   const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
   const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);

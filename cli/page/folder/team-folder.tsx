@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { heldChanges } from '../../../codec/control/hold-text.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { DEVICE_REASONS } from '../../render/folder-status.ts';
@@ -139,7 +140,7 @@ export function SyncOffer({
   kept: known,
   onChanged: refresh,
 }: {
-  groupId: string;
+  groupId: Id;
   kept: SyncedFolder | null;
   onChanged: () => Promise<void>;
 }) {

@@ -2,6 +2,7 @@
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { directoryName } from '../../../codec/text/directory-name.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
 import { looseText, whyWaiting } from '../../render/arrivals.ts';
@@ -45,7 +46,7 @@ export function TopFolderField({ path, onInput }: { path: string; onInput: (path
 export function WaitingBar() {
   const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
   const hidden = postponed.value ?? localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
-  const postpone = (groupId: string) => {
+  const postpone = (groupId: Id) => {
     postponed.value = [...hidden, groupId];
     localStorage.setItem(STORAGE_KEY, postponed.value.join(' '));
   };
@@ -56,7 +57,7 @@ export function WaitingBar() {
 interface WaitingProps {
   readonly waiting: readonly WaitingGroup[];
   readonly onChanged: () => Promise<void>;
-  readonly onPostpone?: (groupId: string) => void;
+  readonly onPostpone?: (groupId: Id) => void;
 }
 
 function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {

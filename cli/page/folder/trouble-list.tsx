@@ -1,5 +1,6 @@
 // A folder's problems below its status line, each with the button that resolves it.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { ask, request } from '../api/server.ts';
 import { hrefOf } from '../files/files.tsx';
@@ -40,7 +41,7 @@ export function TroubleList({ troubles, ...props }: FolderProps & { readonly tro
 }
 
 /** Lists the affected files. Each name opens the viewer, which has the file's versions and Remove. */
-function Files({ groupId, paths }: { groupId: string; paths: readonly string[] }) {
+function Files({ groupId, paths }: { groupId: Id; paths: readonly string[] }) {
   const [count, setCount] = useState(SHOWN_AT_FIRST);
   return (
     <span class="affected">
@@ -95,7 +96,7 @@ function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderP
 }
 
 /** Opens the directory on the gateway's page, which can rename a file that this disk cannot store. */
-function GatewayLink({ groupId, directory }: { groupId: string; directory: string }) {
+function GatewayLink({ groupId, directory }: { groupId: Id; directory: string }) {
   const url = useLinks(groupId).answer?.gateway_url;
   if (!url) return null;
   return (

@@ -1,5 +1,6 @@
 // One group at a gateway: the views that need no folder.
 import { useRef } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { pathOf } from '../../render/paths.ts';
 import { useRole } from '../files/edits.tsx';
 import { FileManager } from '../files/files.tsx';
@@ -15,7 +16,7 @@ import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 
-export function GatewayGroup({ groupId }: { groupId: string }) {
+export function GatewayGroup({ groupId }: { groupId: Id }) {
   const picker = useRef<HTMLInputElement>(null);
   const [, , tab = 'files', ...names] = place.value;
   const target = { groupId, directory: names.join('/') };

@@ -1,5 +1,6 @@
 // Adds somebody who has an account to a group: a colleague from the list, or any account by its user name.
 import { useEffect, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { ask } from '../api/server.ts';
 import { colleagues, groupLabel, personLabel, personName, refreshNames } from '../state/names.ts';
 import { refreshGroups } from '../state/store.ts';
@@ -17,7 +18,7 @@ export type Role = keyof typeof ROLES;
 const SOMEBODY_ELSE = '*';
 
 interface AddProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly memberIds: readonly string[];
   readonly onAdded: () => Promise<void>;
 }
@@ -41,7 +42,7 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
     onClose();
     await Promise.all([onAdded(), refreshGroups(), refreshNames()]);
   };
-  const type = (id: string) => {
+  const type = (id: Id) => {
     setTyped(id);
     setChosen(SOMEBODY_ELSE);
   };

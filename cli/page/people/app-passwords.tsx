@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { APP_NAME_LENGTH_MAX } from '../../../codec/limits.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { describeAppPassword, describeAppRights, nameOf } from '../../render/computers.ts';
@@ -30,9 +31,9 @@ type Made = Result<ControlApi, 'create_app_password'>;
 
 interface AppPasswordsProps {
   /** null lists the user's own app passwords, and allows creating one. */
-  readonly groupId: string | null;
+  readonly groupId: Id | null;
   readonly rows: readonly ComputerRow[];
-  readonly mayRevoke: (userId: string) => boolean;
+  readonly mayRevoke: (userId: Id) => boolean;
   readonly onChanged: () => Promise<void>;
 }
 

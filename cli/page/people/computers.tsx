@@ -2,6 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ComputerRow, SuspendedLink } from '../../../codec/control/computer-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask } from '../api/server.ts';
@@ -20,9 +21,9 @@ const COMPUTERS_MS = 5_000;
 
 interface ComputersProps {
   /** null lists the user's own computers. */
-  readonly groupId: string | null;
+  readonly groupId: Id | null;
   /** Whether the user may retire the computers of this other member. */
-  readonly mayRetire?: (userId: string) => boolean;
+  readonly mayRetire?: (userId: Id) => boolean;
   /** Shown below the computers. */
   readonly children?: ComponentChildren;
 }
@@ -33,7 +34,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
   if (answer === null || (answer.computers.length === 0 && chosen === null)) return null;
   const computers = answer.computers.filter(({ app_password }) => !app_password);
   const apps = answer.computers.filter(({ app_password }) => app_password);
-  const mayEnd = (user: string) => user === userId.value || mayRetire(user);
+  const mayEnd = (user: Id) => user === userId.value || mayRetire(user);
   return (
     <>
       {computers.length > 0 && <h2>{groupId === null ? 'Your computers' : 'Computers'}</h2>}
@@ -82,7 +83,7 @@ function describe(computer: ComputerRow): string {
 }
 
 interface ForgetProps {
-  readonly groupId: string | null;
+  readonly groupId: Id | null;
   readonly computer: ComputerRow;
   readonly onClose: () => void;
   readonly onDone: () => Promise<void>;

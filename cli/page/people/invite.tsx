@@ -1,6 +1,7 @@
 // An invitation to one or more groups, as text and as a QR code: its web address where there is a gateway, and its code.
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import { listOfNames } from '../../render/people.ts';
@@ -14,7 +15,7 @@ import { ShownSecret } from '../widgets/shown-secret.tsx';
 
 export const INVITATION_TTL_MS = 7 * 24 * 60 * 60_000;
 
-export function InviteButton({ groupId }: { groupId: string }) {
+export function InviteButton({ groupId }: { groupId: Id }) {
   return (
     <DialogButton text="Invite" class="">
       {(close) => <Invite groupId={groupId} onClose={close} />}
@@ -23,14 +24,14 @@ export function InviteButton({ groupId }: { groupId: string }) {
 }
 
 /** The invitation flow. A user who manages several groups first chooses among them. */
-function Invite({ groupId, onClose }: { groupId: string; onClose: () => void }) {
+function Invite({ groupId, onClose }: { groupId: Id; onClose: () => void }) {
   const [others] = useState(() =>
     (groups.value ?? []).map(({ group_id }) => group_id).filter((id) => id !== groupId && manages(id)),
   );
   const [further, setFurther] = useState<readonly string[]>([]);
   const [isChosen, setIsChosen] = useState(others.length === 0);
   if (isChosen) return <InviteDialog groupId={groupId} further={further} onClose={onClose} />;
-  const toggle = (id: string) =>
+  const toggle = (id: Id) =>
     setFurther(further.includes(id) ? further.filter((other) => other !== id) : [...further, id]);
   const isFull = further.length + 1 >= INVITATION_GROUPS_MAX;
   return (
@@ -59,7 +60,7 @@ function Invite({ groupId, onClose }: { groupId: string; onClose: () => void }) 
 }
 
 interface InviteProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly further: readonly string[];
   readonly onClose: () => void;
 }

@@ -1,6 +1,7 @@
 // Joining with an invitation code: on a new installation, or into one more group.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
 import { invitationSentence } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
@@ -129,7 +130,7 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
 
 /** Logs this computer in, and begins its set-up. @param code an invitation or a login code; null for a plain login. */
 export function logInHere(
-  user: { user_id: string; password: string },
+  user: { user_id: Id; password: string },
   { otp, loginCode }: Proof,
   code: string | null,
 ): Promise<void> {

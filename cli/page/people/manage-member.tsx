@@ -1,6 +1,7 @@
 // What the owner or an admin can do to a member: change the role, hand the group over, remove.
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
@@ -17,7 +18,7 @@ import { attempt, tellFailed } from '../widgets/notices.tsx';
 const INVITATIONS_MS = 5_000;
 
 interface ManageProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly member: Awaited<ReturnType<typeof ask<'list_members'>>>['members'][number];
   /** Whether the user is the owner, and not only an admin. */
   readonly isOwner: boolean;
@@ -47,6 +48,8 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       const answered: Partial<Result<ControlApi, 'remove_member'>> = await ask(method, ofMember);
       // This kind of notice stays until it is closed.
       if ('was_last_group' in answered) tellFailed(lastGroupSentence(user_id));
+      const revoked = answered.revoked_invitations?.length;
+      if (revoked) tellFailed(`Revoked ${plural(revoked, 'invitation')} that ${name} had used.`);
       if (answered.still_in) tellFailed(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;
@@ -88,14 +91,15 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&
-          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${name}`}. Revoke any that ${name} may have seen.`}
+          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${name}`}, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
       </p>
-      <LastCopies groupId={groupId} userId={name} />
-      <footer>
-        <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${name}.`)}>
-          Remove {name}
-        </button>
-      </footer>
+      <LastCopies groupId={groupId} userId={user_id}>
+        <footer>
+          <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${name}.`)}>
+            Remove {name}
+          </button>
+        </footer>
+      </LastCopies>
     </Dialog>
   );
 }

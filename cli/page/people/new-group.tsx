@@ -1,5 +1,6 @@
 // Creates a team group. The dialog asks for a name, and proposes the id from it.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { tidyDisplayName } from '../../../codec/text/display-name.ts';
 import { proposedId } from '../../../codec/text/proposed-id.ts';
 import { AnswerError, ask } from '../api/server.ts';
@@ -53,7 +54,7 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
 }
 
 /** Creates a team group. While the trackers are too old for display names, it omits the name. */
-async function createGroup(group_id: string, name: string): Promise<void> {
+async function createGroup(group_id: Id, name: string): Promise<void> {
   const group = { group_id, team: true };
   try {
     await ask('create_group', { ...group, ...(name !== group_id && { display_name: name }) });

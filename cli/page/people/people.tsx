@@ -1,40 +1,30 @@
 // The members of a group, people who ask to join it, and invitations that still work.
 
+import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { plural } from '../../render/numbers.ts';
-import { groupIdsOf, listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
 import { Edits } from '../files/edits.tsx';
-import { LastCopies } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
-import { groupLabel, groupName, personLabel } from '../state/names.ts';
-import { go, refreshGroups, userId } from '../state/store.ts';
-import { ConfirmButton } from '../widgets/dialog.tsx';
-import { Icon } from '../widgets/icons.tsx';
+import { refreshGroups, userId } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { Some } from '../widgets/some.tsx';
-import { formatWhen } from '../widgets/when.ts';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
 import { NameButton } from './display-name.tsx';
+import { InvitationList } from './invitation-list.tsx';
 import { InviteButton } from './invite.tsx';
+import { LeaveButton } from './leave-group.tsx';
 import { ManageButton } from './manage-member.tsx';
 
 const PEOPLE_MS = 3_000;
 
-export function PeopleView({ groupId, isManager }: { groupId: string; isManager: boolean }) {
+export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boolean }) {
   const ref = { group_id: groupId };
   const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
-  const leave = async () => {
-    if (!(await attempt(() => ask('leave_group', ref), `You left ${groupName(groupId)}.`))) return;
-    await refreshGroups();
-    go();
-  };
   if (answer === null) return <Loading problem={problem} />;
   const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
   const managers = answer.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
-  const mayManage = (user: string): boolean =>
-    isManager && user !== userId.value && (isOwner || !managers.includes(user));
+  const mayManage = (user: Id): boolean => isManager && user !== userId.value && (isOwner || !managers.includes(user));
   return (
     <div class="people">
       {isManager && <Requests groupId={groupId} onDecided={refresh} />}
@@ -77,22 +67,16 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">
         {isManager && <NameButton of={{ kind: 'group', id: groupId }} text="Rename group" />}
-        <ConfirmButton
-          action="Leave group"
-          question={`Leave ${groupLabel(groupId)}? The group will lose any files that only you have.`}
-          onYes={leave}
-        >
-          <LastCopies groupId={groupId} userId={userId.value} />
-        </ConfirmButton>
+        <LeaveButton groupId={groupId} isLastMember={answer.members.length === 1} isStored={answer.stored === 'on'} />
       </div>
     </div>
   );
 }
 
-function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Promise<void> }) {
+function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promise<void> }) {
   const { answer, refresh } = useAnswer('list_requests', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.requests.length === 0) return null;
-  const decide = (method: 'accept_request' | 'reject_request', user_id: string, done: string) =>
+  const decide = (method: 'accept_request' | 'reject_request', user_id: Id, done: string) =>
     attempt(() => ask(method, { group_id: groupId, user_id }), done).then(() =>
       Promise.all([refresh(), onDecided(), refreshGroups()]),
     );
@@ -130,51 +114,15 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
 }
 
 /** Lists a group's valid invitations, or the user's own if `groupId` is null. */
-export function Invitations({ groupId }: { groupId: string | null }) {
+export function Invitations({ groupId }: { groupId: Id | null }) {
   const { answer, refresh } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.invitations.length === 0) return null;
-  const revoke = (invitation_id: string) =>
-    attempt(() => ask('revoke_invitation', { invitation_id }), 'This invitation no longer works.').then(refresh);
   return (
     <>
       <h2>Invitations that still work</h2>
-      <Some rows={answer.invitations}>
-        {({ invitation_id, uses_left, expires_at, ...invitation }) => (
-          <li key={invitation_id}>
-            <Icon name="people" />
-            <span class="name">
-              {plural(uses_left, 'person', 'people')} can use it{invitation.reader && ' to join as a reader'}
-              <span class="quiet">
-                {describeInvitation(invitation, groupId)}, until {formatWhen(expires_at)}
-              </span>
-            </span>
-            <button
-              type="button"
-              class="quiet-button"
-              aria-label={`Revoke the invitation ${invitation_id}`}
-              onClick={() => revoke(invitation_id)}
-            >
-              Revoke
-            </button>
-          </li>
-        )}
-      </Some>
+      <InvitationList rows={answer.invitations} groupId={groupId} onRevoked={refresh} />
     </>
   );
-}
-
-/** Describes an invitation's author or groups. @param groupId the group whose page shows it, or null. */
-function describeInvitation(
-  invitation: Parameters<typeof groupIdsOf>[0] & { user_id: string },
-  groupId: string | null,
-): string {
-  const others = listOfNames(
-    groupIdsOf(invitation)
-      .filter((id) => id !== groupId)
-      .map(groupLabel),
-  );
-  if (groupId === null) return others === '' ? 'To create an account' : `To join ${others}`;
-  return `By ${personLabel(invitation.user_id)}${others && `, also into ${others}`}`;
 }
 
 function Face({ name, isOnline = false }: { name: string; isOnline?: boolean }) {

@@ -1,5 +1,6 @@
 // Whether the user has logged in on this page with a password that an operator has generated.
 import { signal } from '@preact/signals';
+import type { Id } from '../../../codec/ids.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { userId } from './store.ts';
 
@@ -10,7 +11,7 @@ import { userId } from './store.ts';
 const STORAGE_KEY = 'mini-torrent drawn password';
 
 interface GeneratedPassword {
-  readonly userId: string;
+  readonly userId: Id;
   /** The generated password, kept in memory only. */
   readonly given?: string;
 }

@@ -1,4 +1,6 @@
 // For a dialog that takes computers away from a group: the files that only those computers have.
+import type { ComponentChildren } from 'preact';
+import type { Id } from '../../../codec/ids.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import { describeOnlyCopy, lastCopiesSentence } from '../../render/computers.ts';
 import { Loading, useAnswer } from './live.tsx';
@@ -6,17 +8,31 @@ import { Loading, useAnswer } from './live.tsx';
 const REFRESH_MS = 5_000;
 const LISTED_MAX = 10;
 
-/**
- * Lists the files that only the leaving computers have.
- * @param userId the member whose computers leave; null: this computer, which stays in the group.
- */
-export function LastCopies({ groupId, userId }: { groupId: string; userId: string | null }) {
+interface LastCopiesProps {
+  readonly groupId: Id;
+  /** The member whose computers leave; null: this computer, which stays in the group. */
+  readonly userId: Id | null;
+  /** Replaces the usual sentence above the files. */
+  readonly sentence?: CopyListProps['sentence'];
+  /** The button that goes ahead. It appears with the answer, so that nobody can press it without seeing the files. */
+  readonly children?: ComponentChildren;
+}
+
+export function LastCopies({ groupId, userId, sentence, children }: LastCopiesProps) {
   const { answer, problem } = useAnswer('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   const copies = answer.only_copies;
-  if (!copies) return <p>The server cannot tell whether every file has another copy.</p>;
-  const sentence = (count: number) => lastCopiesSentence(count, userId !== null);
-  return <CopyList copies={copies} unnamed={answer.unnamed} sentence={sentence} />;
+  const usual = (count: number): string => lastCopiesSentence(count, userId !== null);
+  return (
+    <>
+      {copies ? (
+        <CopyList copies={copies} unnamed={answer.unnamed} sentence={sentence ?? usual} />
+      ) : (
+        <p>The server cannot tell whether every file has another copy.</p>
+      )}
+      {children}
+    </>
+  );
 }
 
 interface CopyListProps {

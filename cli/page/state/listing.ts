@@ -4,6 +4,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { EntryQuery } from '../../../codec/entry-order.ts';
+import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { keepFresh, setIfNew } from './store.ts';
@@ -26,7 +27,7 @@ export function childrenOf(directory: string): Query {
   return { scope: 'directory', text: directory, order: 'name', descending: false };
 }
 
-export function useListing(group_id: string, query: Query) {
+export function useListing(group_id: Id, query: Query) {
   const loader = useMemo(() => new Loader(group_id, query), [group_id, JSON.stringify(query)]);
   useEffect(() => keepFresh(() => loader.refresh(), REFRESH_MS), [loader]);
   useEffect(() => changeCount.subscribe(() => loader.listing.peek() && void loader.load()), [loader]);
@@ -34,7 +35,7 @@ export function useListing(group_id: string, query: Query) {
 }
 
 /** Returns one entry, kept up to date: undefined while it loads, null if the group lacks it. */
-export function useEntry(groupId: string, path: string): EntryRow | null | undefined {
+export function useEntry(groupId: Id, path: string): EntryRow | null | undefined {
   const { listing } = useListing(groupId, { ...childrenOf(path), scope: 'entry' });
   return listing ? (listing.entries[0] ?? null) : undefined;
 }
@@ -42,12 +43,12 @@ export function useEntry(groupId: string, path: string): EntryRow | null | undef
 class Loader {
   readonly listing = signal<Listing | null>(null);
   readonly problem = signal<AnswerError | null>(null);
-  readonly #params: Query & { group_id: string };
+  readonly #params: Query & { group_id: Id };
   #pageCount = 1;
   #loadCount = 0;
   #restsUntilMs = 0;
 
-  constructor(group_id: string, query: Query) {
+  constructor(group_id: Id, query: Query) {
     this.#params = { group_id, ...query };
   }
 

@@ -1,6 +1,7 @@
 // The display names of people, groups and the server. Without one, the id is shown.
 import { signal } from '@preact/signals';
-import { nameWithId } from '../../../codec/text/display-name.ts';
+import type { Id } from '../../../codec/ids.ts';
+import { type DisplayName, nameWithId } from '../../../codec/text/display-name.ts';
 import { isGateway } from '../api/mode.ts';
 import { ask, request } from '../api/server.ts';
 import { groups, keepFresh, setIfNew, userId } from './store.ts';
@@ -9,33 +10,33 @@ import { groups, keepFresh, setIfNew, userId } from './store.ts';
 const NAMES_MS = 30_000;
 
 /** The user, and the members of the user's groups. */
-export const colleagues = signal<readonly { readonly user_id: string; readonly display_name: string | null }[]>([]);
+export const colleagues = signal<readonly { readonly user_id: Id; readonly display_name: DisplayName | null }[]>([]);
 /** Every account, with its name. Only an operator's console fills it. */
-export const accounts = signal<ReadonlyMap<string, string | null>>(new Map());
-export const serverName = signal<string | null>(null);
+export const accounts = signal<ReadonlyMap<Id, DisplayName | null>>(new Map());
+export const serverName = signal<DisplayName | null>(null);
 
-export function displayNameOfPerson(id: string | null): string | null {
+export function displayNameOfPerson(id: Id | null): DisplayName | null {
   return colleagues.value.find(({ user_id }) => user_id === id)?.display_name ?? accounts.value.get(id ?? '') ?? null;
 }
 
-export function displayNameOfGroup(id: string): string | null {
+export function displayNameOfGroup(id: Id): DisplayName | null {
   return groups.value?.find(({ group_id }) => group_id === id)?.display_name ?? null;
 }
 
-export function personName(id: string): string {
-  return displayNameOfPerson(id) ?? id;
+export function personName(id: Id): DisplayName {
+  return displayNameOfPerson(id) ?? String(id);
 }
 
-export function groupName(id: string): string {
-  return displayNameOfGroup(id) ?? id;
+export function groupName(id: Id): DisplayName {
+  return displayNameOfGroup(id) ?? String(id);
 }
 
 /** Returns a person's name with the id, for places that give access or show who did something. */
-export function personLabel(id: string): string {
+export function personLabel(id: Id): DisplayName {
   return nameWithId(id, displayNameOfPerson(id));
 }
 
-export function groupLabel(id: string): string {
+export function groupLabel(id: Id): DisplayName {
   return nameWithId(id, displayNameOfGroup(id));
 }
 
@@ -47,7 +48,7 @@ export async function refreshNames(): Promise<void> {
   const asker = userId.value;
   const [server, people] = await Promise.allSettled([
     isGateway
-      ? request<{ display_name: string | null }>('POST', '/server-name')
+      ? request<{ display_name: DisplayName | null }>('POST', '/server-name')
       : ask('find_display_name', { of: { kind: 'server' } }),
     asker === null ? { colleagues: [] } : ask('list_colleagues', {}),
   ]);

@@ -2,6 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import type { ControlApi, DownloadRow } from '../../../codec/control/control-api.ts';
 import type { PageSession } from '../../../codec/control/page-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import type { Computer } from '../../desktop/web/answers.ts';
 import { pathOf } from '../../render/paths.ts';
@@ -52,13 +53,13 @@ addEventListener('hashchange', () => {
 });
 
 /** Whether the user is the group's owner or an admin. */
-export function manages(groupId: string): boolean {
+export function manages(groupId: Id): boolean {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   return group?.standing === 'owner' || group?.admin === true;
 }
 
 /** Whether the user is known not to be a member. */
-export function isOutside(groupId: string): boolean {
+export function isOutside(groupId: Id): boolean {
   const standing = groups.value?.find(({ group_id }) => group_id === groupId)?.standing;
   return groups.value !== null && standing !== 'owner' && standing !== 'member';
 }

@@ -1,6 +1,7 @@
 // Plans a drop on a group's directory: equal files are skipped, and one question decides about all others whose name is taken.
 
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { AnswerError, ask, STOPPED } from '../api/server.ts';
@@ -21,7 +22,7 @@ const UNSETTLED: readonly EntryRow['state'][] = ['pending', 'problem', 'ignored'
 
 /** A directory of a group, at a gateway or in this computer's folder. Paths are the group's. */
 export interface Destination {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly directory: string;
   add(path: string, content: File): Task;
   makeDirectory(path: string): Task;
@@ -34,7 +35,7 @@ export interface Destination {
 
 /** One save of the editor. It bypasses the queue, since the user waits for the result. */
 export interface Save {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly content: Blob;
   /** The SHA-1 of the version that was edited. null: the path must be free. */

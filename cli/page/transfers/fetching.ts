@@ -1,5 +1,6 @@
 // Starts downloads for the page, and updates local copies to the newest version.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf, pathOf } from '../../render/paths.ts';
 import { AnswerError, ask } from '../api/server.ts';
 import { computer, refreshDaemon } from '../state/store.ts';
@@ -10,7 +11,7 @@ import { choose } from '../widgets/question.tsx';
 const COPIES_MAX = 99;
 
 interface Wanted {
-  readonly group_id: string;
+  readonly group_id: Id;
   readonly file_name: string;
   /** Null: the newest. */
   readonly version: number | null;
@@ -22,7 +23,7 @@ export async function download(file: Wanted, folder = computer.value?.downloads 
 }
 
 /** Updates the local copy to the newest version in place. Only the differences are fetched. */
-export async function update(group_id: string, { path, local_path }: EntryRow): Promise<void> {
+export async function update(group_id: Id, { path, local_path }: EntryRow): Promise<void> {
   await fetchTo({ group_id, file_name: fileNameOf(path), version: null }, local_path!, `Updating ${path}.`);
 }
 

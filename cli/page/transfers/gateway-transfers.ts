@@ -1,5 +1,6 @@
 // Downloads from a gateway, which the browser does itself.
 import type { DownloadCheck } from '../../../codec/control/page-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { request } from '../api/server.ts';
 import { attempt } from '../widgets/notices.tsx';
@@ -8,7 +9,7 @@ import { choose } from '../widgets/question.tsx';
 const MISSING_SHOWN_MAX = 10;
 
 /** Has the browser download a file, or a directory as a ZIP archive. */
-export function save(group_id: string, path: string, version: number | null = null): Promise<boolean> {
+export function save(group_id: Id, path: string, version: number | null = null): Promise<boolean> {
   return attempt(async () => {
     const body = JSON.stringify({ group_id, path, ...(version !== null && { version }) });
     const { url, missing } = await request<DownloadCheck>('POST', '/download', { body });

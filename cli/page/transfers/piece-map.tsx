@@ -1,5 +1,6 @@
 // A map of a download's pieces, coloured by the member that each came from.
 import { useEffect, useRef } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { useAnswer } from '../state/live.tsx';
 
 const MAP_MS = 500;
@@ -8,7 +9,7 @@ const GAP_PX = 2;
 /** Colours of the members, from the style sheet: --peer-1 … --peer-6, then again. */
 const COLOUR_COUNT = 6;
 
-export function PieceMap({ group_id, file_name }: { group_id: string; file_name: string }) {
+export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: string }) {
   const { answer } = useAnswer('show_pieces', { group_id, file_name }, MAP_MS);
   const canvas = useRef<HTMLCanvasElement>(null);
   useEffect(() => {

@@ -2,6 +2,7 @@
 // path, so it is copied).
 
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import type { FolderSize } from '../../desktop/web/answers.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
@@ -18,13 +19,13 @@ import { planInFolder, shareCopy, shareInPlace, sharesOf } from './to-computer.t
 import { planAtGateway } from './to-gateway.ts';
 
 interface DropTarget {
-  readonly groupId: string;
+  readonly groupId: Id;
   /** null: this computer has no synced folder, so each file or directory is shared by itself. */
   readonly directory: string | null;
 }
 
 interface ShareProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly onClose: () => void;
 }
 
@@ -61,14 +62,14 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
 }
 
 /** Asks for confirmation: a folder may contain more than expected, and sharing cannot be undone. */
-async function askAboutFolder(groupId: string, path: string): Promise<boolean> {
+async function askAboutFolder(groupId: Id, path: string): Promise<boolean> {
   const { files, bytes, is_all } = await request<FolderSize>('GET', `/size?${new URLSearchParams({ path })}`);
   const found = `${is_all ? '' : 'more than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
   const text = `Everybody in ${groupName(groupId)} will be able to download ${found}. That includes hidden files.`;
   return (await choose(`Share this folder in ${groupName(groupId)}?`, text, ['Go back', 'Share it'])) === 'Share it';
 }
 
-export function sharePath(groupId: string, path: string, onShared: () => void = reloadListings): void {
+export function sharePath(groupId: Id, path: string, onShared: () => void = reloadListings): void {
   const name = path.split(/[\\/]/).findLast((part) => part !== '') ?? path;
   enqueue([{ path: name, size: 0 }], async () => [shareInPlace(groupId, path, name)], onShared);
 }

@@ -7,6 +7,7 @@ import { type DroppedItem, randomWord, requireReadable, UNREADABLE } from './dro
 import { groupBy } from './group-by.ts';
 import { publish } from './publish.ts';
 import type { Item, Plan, Progress, Skip, Task } from './queue.ts';
+import type { Id } from '../../../codec/ids.ts';
 
 /** The bytes per request: small enough to show progress, and to notice a closed tab soon. */
 const STEP_BYTES = 16 * 2 ** 20;
@@ -17,7 +18,7 @@ export interface Share extends Item {
   readonly parts: readonly DroppedItem[];
 }
 
-export function planInFolder(group_id: string, directory: string): Plan<DroppedItem> {
+export function planInFolder(group_id: Id, directory: string): Plan<DroppedItem> {
   return (items, persist, signal) => {
     const made = new Map([[directory, Promise.resolve()]]);
     const make = (path: string): Promise<void> => {
@@ -64,14 +65,14 @@ export async function saveInFolder({ groupId: group_id, path, content, replacedS
   });
 }
 
-async function makeParents(groupId: string, path: string): Promise<void> {
+async function makeParents(groupId: Id, path: string): Promise<void> {
   const parent = parentOf(path);
   if (parent === '') return;
   await makeParents(groupId, parent);
   await makeUnlessThere(groupId, parent);
 }
 
-async function makeUnlessThere(group_id: string, path: string): Promise<void> {
+async function makeUnlessThere(group_id: Id, path: string): Promise<void> {
   await ask('make_directory', { group_id, path }).catch(async (error: unknown) => {
     if (!(error instanceof AnswerError) || error.code !== 'DESTINATION_EXISTS') throw error;
     const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
@@ -88,7 +89,7 @@ export function sharesOf(items: readonly DroppedItem[]): Share[] {
   }));
 }
 
-export function shareCopy(group_id: string, { path: name, parts }: Share): Task {
+export function shareCopy(group_id: Id, { path: name, parts }: Share): Task {
   return {
     send: async (progress) => {
       if (parts.every(({ content }) => content === 'directory')) {
@@ -109,7 +110,7 @@ export function shareCopy(group_id: string, { path: name, parts }: Share): Task 
 }
 
 /** Returns the task that shares a local path without copying it. */
-export function shareInPlace(group_id: string, path: string, name: string): Task {
+export function shareInPlace(group_id: Id, path: string, name: string): Task {
   const send = async (progress: Progress): Promise<Skip | undefined> =>
     (await publish(name, (options) => ask('upload_file', { path, group_id, ...options }, reading(progress))))
       ? undefined

@@ -1,5 +1,6 @@
 // Uploads into a group's directory at a gateway.
 import type { UploadCheck } from '../../../codec/control/page-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import { childOf, parentOf } from '../../render/paths.ts';
 import { AnswerError, ask, request } from '../api/server.ts';
 import { type Destination, planDrop, type Save } from './compare.ts';
@@ -10,7 +11,7 @@ import { TusTask } from './tus.ts';
 /** A path, and the revision at which it is meant, so that it follows the moves of its directories. */
 type Place = Pick<UploadCheck, 'path' | 'as_of'>;
 
-export function planAtGateway(group_id: string, directory: string): Plan<DroppedItem> {
+export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem> {
   const check = ({ path, as_of }: Place) => {
     const body = JSON.stringify({ group_id, path, size: 0, as_of: as_of ?? undefined });
     return request<UploadCheck>('POST', '/upload', { body });

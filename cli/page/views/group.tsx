@@ -1,5 +1,6 @@
 // The view of one group: its status line and its tabs.
 import { useMemo, useRef, useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { FileManager } from '../files/files.tsx';
 import { HistoryView } from '../files/history.tsx';
@@ -21,7 +22,7 @@ import { StoringDialog, StoringLine } from './storing.tsx';
 
 const STATUS_MS = 1_500;
 
-export function GroupView({ groupId }: { groupId: string }) {
+export function GroupView({ groupId }: { groupId: Id }) {
   const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
   const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
@@ -110,7 +111,7 @@ export function GroupView({ groupId }: { groupId: string }) {
   );
 }
 
-export function NotMember({ groupId }: { groupId: string }) {
+export function NotMember({ groupId }: { groupId: Id }) {
   return (
     <section class="empty">
       <Icon name="group" />
@@ -123,7 +124,7 @@ export function NotMember({ groupId }: { groupId: string }) {
   );
 }
 
-export function GroupHead({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
+export function GroupHead({ groupId, children }: { groupId: Id; children?: preact.ComponentChildren }) {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   const [showsStoring, setShowsStoring] = useState(false);
   const isAtFiles = (place.value[2] ?? 'files') === 'files';
@@ -149,7 +150,7 @@ export function GroupHead({ groupId, children }: { groupId: string; children?: p
 }
 
 interface TabProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly name: string;
   readonly text: string;
   readonly here: string;

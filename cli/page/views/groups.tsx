@@ -1,5 +1,6 @@
 // The list of groups: the user's own first, then those that the user may ask to join.
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { JoinForm } from '../people/join.tsx';
@@ -104,7 +105,7 @@ function LocalGroups() {
   );
 }
 
-function GroupLink({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
+function GroupLink({ groupId, children }: { groupId: Id; children?: preact.ComponentChildren }) {
   return (
     <li>
       <a

@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { Id } from '../../../codec/ids.ts';
 import type { RecentRow } from '../../../codec/tracker/activity-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { plural } from '../../render/numbers.ts';
@@ -136,7 +137,7 @@ function Found({ text }: { text: string }): JSX.Element {
 }
 
 interface RowProps {
-  readonly groupId: string;
+  readonly groupId: Id;
   readonly path: string;
   readonly isDirectory: boolean;
   /** Whether the file was deleted. The row then leads to the history, where the deletion can be undone. */

@@ -5,6 +5,7 @@ import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new
 import { AnswerError, ask, UNREACHABLE } from '../api/server.ts';
 import { DialogButton, FormDialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';
+import type { Id } from '../../../codec/ids.ts';
 
 interface PasswordProps {
   readonly text: string;
@@ -42,7 +43,7 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
  * Returns why `password` is too weak for a new password, or null.
  * @throws AnswerError if the list of common passwords cannot be loaded.
  */
-export async function weaknessOf(password: string, userId: string | null): Promise<AnswerError | null> {
+export async function weaknessOf(password: string, userId: Id | null): Promise<AnswerError | null> {
   const weakness = await checkNewPassword(password, userId, async () => {
     const response = await fetch(`/${COMMON_PASSWORDS_FILE}`).catch(() => null);
     if (!response?.ok) throw new AnswerError(UNREACHABLE);
@@ -52,7 +53,7 @@ export async function weaknessOf(password: string, userId: string | null): Promi
 }
 
 /** Checks that a new password is strong enough. @throws AnswerError */
-export async function requireNewPassword(password: string, userId: string | null): Promise<void> {
+export async function requireNewPassword(password: string, userId: Id | null): Promise<void> {
   const weakness = await weaknessOf(password, userId);
   if (weakness) throw weakness;
 }
@@ -72,7 +73,7 @@ export function ForgottenPassword() {
 /** A wrapper around the request that changes a password. */
 export type Around = (work: () => Promise<unknown>) => Promise<unknown>;
 
-export function ChangePassword({ userId, around = (work) => work() }: { userId: string | null; around?: Around }) {
+export function ChangePassword({ userId, around = (work) => work() }: { userId: Id | null; around?: Around }) {
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
   const change = async (close: () => void) => {

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { AnswerError, STOPPED } from '../api/server.ts';
+import type { Id } from '../../../codec/ids.ts';
 
 /**
  * The length from which the input is treated as a login code. A login code has about a hundred characters, and a
@@ -27,7 +28,7 @@ interface SecondProof {
  * Manages a login form's code field.
  * @param userId the typed user name. A change resets the field, because another account may need no code.
  */
-export function useSecondProof(userId: string): SecondProof {
+export function useSecondProof(userId: Id): SecondProof {
   const [demand, setDemand] = useState<{ error: AnswerError; isRefusal: boolean } | null>(null);
   const [typed, setTyped] = useState('');
   const input = useRef<HTMLInputElement>(null);

@@ -1,6 +1,7 @@
 // Which texts are display names.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { type Id, requireId } from '../../../codec/ids.ts';
 import { displayNameProblem, nameWithId, tidyDisplayName } from '../../../codec/text/display-name.ts';
 import { escapeForNotifySend } from '../../../codec/text/notification-markup.ts';
 
@@ -23,6 +24,12 @@ test('the id stands beside a name that differs from it', () => {
 
 test("a name stays text in a Linux desktop's notification", () => {
   assert.is(escapeForNotifySend('R&D <a href="x"> \\074b'), 'R&amp;D &lt;a href="x"&gt; \\\\074b');
+});
+
+test('the compiler refuses a display name as an id', () => {
+  // @ts-expect-error: the types differ
+  const id: Id = nameWithId('bob', 'Bob Meier');
+  assert.throws(() => requireId('user', id));
 });
 
 test.run();

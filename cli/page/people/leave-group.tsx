@@ -1,0 +1,56 @@
+// Leaving a group. The dialog first says what is lost: the user's last copies, or with the last member the whole group.
+import type { Id } from '../../../codec/ids.ts';
+import { lastMemberSentence } from '../../render/accounts.ts';
+import { plural } from '../../render/numbers.ts';
+import { ask } from '../api/server.ts';
+import { LastCopies } from '../state/last-copies.tsx';
+import { groupLabel, groupName } from '../state/names.ts';
+import { go, refreshGroups, userId } from '../state/store.ts';
+import { Dialog, DialogButton } from '../widgets/dialog.tsx';
+import { attempt } from '../widgets/notices.tsx';
+
+interface LeaveProps {
+  readonly groupId: Id;
+  readonly isLastMember: boolean;
+  readonly isStored: boolean;
+}
+
+export function LeaveButton(props: LeaveProps) {
+  return <DialogButton text="Leave group">{(close) => <LeaveDialog {...props} onClose={close} />}</DialogButton>;
+}
+
+function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & { readonly onClose: () => void }) {
+  const leave = async (): Promise<void> => {
+    onClose();
+    const done = `You left ${groupName(groupId)}.${isLastMember ? ' The group has ended.' : ''}`;
+    if (!(await attempt(() => ask('leave_group', { group_id: groupId }), done))) return;
+    await refreshGroups();
+    go();
+  };
+  return (
+    <Dialog title="Leave group" onClose={onClose}>
+      {isLastMember ? (
+        <p class="loss">
+          {lastMemberSentence(groupLabel(groupId))}
+          {isStored && ' The server’s copy stays until its operator deletes it.'}
+        </p>
+      ) : (
+        <p>Leave {groupLabel(groupId)}? The group will lose any files that only you have.</p>
+      )}
+      <LastCopies groupId={groupId} userId={userId.value} {...(isLastMember && { sentence: endingFilesSentence })}>
+        <footer>
+          <button type="button" class="quiet-button" onClick={onClose}>
+            Go back
+          </button>
+          <button type="button" class="danger-button" onClick={leave}>
+            {isLastMember ? 'Leave group and end it' : 'Leave group'}
+          </button>
+        </footer>
+      </LastCopies>
+    </Dialog>
+  );
+}
+
+function endingFilesSentence(count: number): string {
+  return `The group has ${plural(count, 'file')}. Download what you still need first.`;
+}
