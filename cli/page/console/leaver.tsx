@@ -39,7 +39,7 @@ export function SuspendDialog({ id }: { id: Id }) {
                 'stop working for their visitors',
               ]),
               counted(plan.app_passwords, 'app password', ['ends', 'end']),
-              counted(plan.invitations, 'invitation', ['ends', 'end']),
+              counted(plan.invitations - (plan.revoked_invitations?.length ?? 0), 'invitation', ['ends', 'end']),
               plan.owned_groups > 0 &&
                 `${name} still owns ${plural(plan.owned_groups, 'group')}, until you name a successor.`,
               'Files that are already on their computers stay there.',
