@@ -2,7 +2,7 @@
 // commits it, so other requests can pass between a tracker's check and its log entry, as with several trackers.
 import { generateKeyPairSync } from 'node:crypto';
 import { accountHandlers } from '../../../cluster/node/server/accounts.ts';
-import { operatorHandlers } from '../../../cluster/node/server/admin-server.ts';
+import { adminHandlers } from '../../../cluster/node/server/admin-server.ts';
 import type { Caller, ServerContext } from '../../../cluster/node/server/context.ts';
 import { invitationHandlers } from '../../../cluster/node/server/invitations.ts';
 import { secondFactorHandlers } from '../../../cluster/node/server/second-factor.ts';
@@ -33,7 +33,7 @@ export class Trackers {
   readonly world = World.ofToday();
   /** Of all entries so far. */
   readonly applied: Applied[] = [];
-  readonly operator = operatorHandlers(() => this.#context(async (command) => this.#commit(command)));
+  readonly operator = adminHandlers(() => this.#context(async (command) => this.#commit(command)));
   #clientCount = 0;
 
   /** A request id of a new client of that key. */
