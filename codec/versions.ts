@@ -41,17 +41,19 @@ export const RULES_SINCE = {
   uploadNames: 5,
   /** Live links and their suspension. */
   liveLinks: 5,
-  /** Under earlier rules, the leader may be of a release that ends every lease after LEASE_MS. */
+  /** Paced heartbeats. Under earlier rules, the leader may be of a release that expires every lease after LEASE_MS. */
   pacedHeartbeats: 5,
   /** A step's `publisher`, `former`, `edited`, `fallback` and `contents`. */
   stepPublisher: 5,
-  /** Dated invitations, accounts added with the cluster key, and removals that say whether the group was the last. */
+  /**
+   * Dated invitations, accounts added with the cluster key, and removals that report whether the group was the last.
+   */
   closedRegistration: 6,
   /** `fallBackFromWithdrawn`. */
   withdrawalFallback: 6,
   /** App passwords that only add files, and the record of which password wrote a version. */
   appWriters: 6,
-  /** A reset also ends invitations and suspends links, and a generated password is recorded as such. */
+  /** A password reset also revokes invitations and suspends links, and a generated password is recorded as such. */
   passwordResets: 7,
   audit: 7,
   /** Authenticator apps, recovery codes and login codes. */

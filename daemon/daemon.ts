@@ -207,7 +207,10 @@ function logConnection(log: Logger, connection: TrackerConnection | null): void 
   log.info({ tracker: connection.hello.number, address: formatAddress(connection.address) }, 'connected to a tracker');
 }
 
-/** @param session is created after the data plane listens, because a login carries the listening address. */
+/**
+ * Builds the data plane's view of this daemon's identity.
+ * @param session is created after the data plane listens, because a login carries the listening address.
+ */
 function identityPort(
   identity: TlsIdentity,
   trust: ClusterTrust,
@@ -247,7 +250,10 @@ function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
   return { shares, uploads, maintenance, scrubber };
 }
 
-/** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */
+/**
+ * Reports whether the daemon may switch to another cluster: it is unused, and neither a configuration file nor a
+ * service names its trackers.
+ */
 function canMove({ start }: DaemonArguments, db: Sqlite): boolean {
   const isToldEachTime = start.options['tracker-info'] === undefined || process.env.INVOCATION_ID !== undefined;
   return !isToldEachTime && isUnused(db);

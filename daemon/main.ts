@@ -68,7 +68,8 @@ function rememberStart({ start }: DaemonArguments, log: Logger): void {
 }
 
 /**
- * null without --metrics-port. If the port cannot be bound, the daemon shuts down cleanly and notifies the trackers.
+ * Starts monitoring, or returns null without --metrics-port. If the port cannot be bound, the daemon shuts down cleanly
+ * and notifies the trackers.
  */
 async function monitorIfAsked({ metricsPort }: DaemonArguments, daemon: RunningDaemon) {
   if (metricsPort === null) return null;
@@ -90,5 +91,5 @@ function reload({ context }: RunningDaemon, log: Logger): void {
   log.info({ logLevel, ...limits }, 'limits and log level were read again');
 }
 
-// `mt daemon start` asks for JSON, so that it can forward the error unchanged.
+// `mt daemon start` requests JSON, so that it can forward the error unchanged.
 main().catch((error: unknown) => exitWith(error, 'mt-peerd', process.env.MT_ERRORS === 'json' ? process.stderr : null));

@@ -1,4 +1,5 @@
-// The store of `mt server`: it asks the supervisor for a code whenever it is logged out, and keeps its top folder where the options say.
+// The store of `mt server`. It requests a code from the supervisor whenever it is logged out, and keeps its top folder
+// at the configured path.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { backoffMs } from '../codec/backoff.ts';
@@ -12,12 +13,13 @@ const RETRY = { minMs: 1_000, maxMs: 30_000 };
 const CHECK_MS = 2_000;
 const LOGGED_OUT = 'It was logged out, and is logging in again.';
 
-/** Runs until the process ends. */
+/** Keeps the store logged in and reports its problems to the supervisor, until the process exits. */
 export async function serveAsStore(context: ControlContext, directory: string, log: Logger): Promise<never> {
   const { session, top } = context;
   const logIn = async (): Promise<unknown> => joinAsStore(context, (await askOwnSupervisor('store_code')).code, {});
   const { signal } = new AbortController();
-  // A login at each start ends what an earlier cluster key has admitted. The old session serves if that fails, as on a full disk.
+  // A login at each start revokes what an earlier cluster key has admitted. The old session serves if that fails, as on
+  // a full disk.
   if (session.isStore) await logIn().catch((error: unknown) => log.warn(toMtError(error).message));
   for (let failureCount = 0; ; ) {
     try {

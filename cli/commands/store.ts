@@ -1,5 +1,3 @@
-import * as Args from '@oclif/core/args';
-import * as Flags from '@oclif/core/flags';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -7,6 +5,8 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { copyLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 
 export default class Store extends BaseCommand {
   static override description = `Says whether the server stores a team group.

@@ -1,13 +1,14 @@
-// What remove_member, leave_group, unsync and unkeep share: they name the files that only the leaving computers have, and ask first.
-import * as Flags from '@oclif/core/flags';
+// The base class of remove_member, leave_group, unsync and unkeep, which list the files that only the leaving computers
+// have, and prompt first.
 import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
 import { copyLines } from './only-copies.ts';
+import * as Flags from '@oclif/core/flags';
 
-/** A member who keeps publishing has new last copies at each listing. */
+/** The most prompts. A member who keeps publishing has new last copies at each listing. */
 const QUESTIONS_MAX = 3;
 
 interface Departure {
@@ -33,7 +34,7 @@ export abstract class LeavingCommand extends BaseCommand {
     otherLosses: readonly string[] = [],
   ): Promise<void> {
     if (!this.canAsk) return;
-    // Other computers may give up copies while the question waits for its answer.
+    // Other computers may evict copies while the prompt is open.
     for (let named = new Set<string>(), count = 0; count < QUESTIONS_MAX; count++) {
       const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
       const copies = preview?.only_copies ?? [];
@@ -46,7 +47,7 @@ export abstract class LeavingCommand extends BaseCommand {
     }
   }
 
-  /** Prints the answer. Files that nobody was asked about also cause a warning. */
+  /** Prints the result, and warns of last copies that the prompt did not show. */
   protected left<T extends { only_copies?: readonly OnlyCopy[] | null | undefined }>(
     result: T,
     sentence: string,

@@ -23,7 +23,10 @@ const CHECK_OF: Readonly<Record<string, string>> = {
   STORE_LEFTOVER: 'store',
 };
 
-/** @param hasDaemon with one, the owner may have gone back to separate programs. */
+/**
+ * Runs all checks of the server.
+ * @param hasDaemon a daemon is running, so the owner may have gone back to separate programs.
+ */
 export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Promise<Finding[]> {
   const answer = await currentStatus();
   const status = answer && (await withStoreWarnings(answer, { signal, asksStore: true }));
@@ -67,7 +70,7 @@ function checkPrograms({ programs, url }: ServerStatus): Finding[] {
   return findings.length > 0 ? findings : [good('server', `tracker, daemon and gateway run at ${url}`)];
 }
 
-/** Its troubles are among the warnings. */
+/** Reports a healthy store. Its problems are among the server's warnings. */
 function checkStore({ store, warnings }: ServerStatus): Finding[] {
   if (store === null || warnings.some(({ code }) => code === 'NOT_STORED')) return [];
   return [good('store', `${formatSize(store.size ?? 0)} in ${store.path}`)];

@@ -1,4 +1,4 @@
-// Words about accounts, for the commands and the page. It is pure.
+// Messages about accounts, for the commands and the page. It is pure.
 
 export function lastGroupSentence(userId: string): string {
   return `That was the last group of ${userId}, who still has an account, and can make groups and invite people. An operator can remove the account and its invitations on the page, under Server, or on the server itself: mt trackerd users remove ${userId}`;

@@ -1,4 +1,4 @@
-// The audit trail as sentences and as CSV, for `mt operator audit` and the pages.
+// Formats the audit trail as sentences and as CSV, for `mt operator audit` and the pages.
 import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import { plural } from './numbers.ts';
 import { listOfNames } from './people.ts';
@@ -6,10 +6,10 @@ import { listOfNames } from './people.ts';
 interface Parts {
   readonly user: string;
   readonly group: string;
-  /** The path, or what stands for a hidden one. */
+  /** The path, or a placeholder if the path is hidden. */
   readonly path: string;
   readonly detail: AuditEvent['detail'];
-  /** The actor is the account that it concerns. */
+  /** Whether the actor is the account that the event concerns. */
   readonly isOwn: boolean;
 }
 
@@ -33,7 +33,7 @@ function computerOf(user: string, { computer_name, computer_id }: AuditEvent['de
   return name ? `${user}'s device ${name}` : `a device of ${user}`;
 }
 
-/** What follows the actor. */
+/** For each event type, the part of the sentence that follows the actor. */
 const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
   upgraded: ({ detail }) => (detail.version === 7 ? 'began the audit trail' : 'was upgraded'),
   restored: ({ detail }) =>
@@ -96,7 +96,7 @@ const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
     `downloaded ${plural(Number(detail.count), 'more file')} from ${group}${through(detail)}`,
 };
 
-/** A sentence without its full stop. A later release's type is shown by its name. */
+/** Describes an event in a sentence without its full stop. A type from a later release is shown by its name. */
 export function describeAudit(event: AuditEvent): string {
   const { type, by, detail } = event;
   const user = event.user_id ?? '';
@@ -116,7 +116,7 @@ function actorOf({ by, type, detail }: AuditEvent): string {
   return detail.cluster_key ? "Somebody with the server's key" : 'The server';
 }
 
-/** RFC 4180. The byte order mark makes Excel read UTF-8. */
+/** The header line of the CSV export (RFC 4180). The byte order mark makes Excel read UTF-8. */
 export const AUDIT_CSV_HEADER = '\ufeffindex,at,by,computer,address,type,user_id,group_id,detail,description\r\n';
 
 export function auditCsvLines(events: readonly AuditEvent[]): string {
@@ -140,7 +140,7 @@ export function auditCsvLines(events: readonly AuditEvent[]): string {
     .join('');
 }
 
-/** The last line, which also shows that the export is complete. */
+/** Returns the export's last line, which also shows that the export is complete. */
 export function auditCsvEnd(head: string): string {
   return lineOf([null, null, null, null, null, 'head', null, null, head, null]);
 }
@@ -149,7 +149,10 @@ function lineOf(cells: readonly (string | null)[]): string {
   return `${cells.map((cell) => (cell === null ? '' : cellOf(cell))).join(',')}\r\n`;
 }
 
-/** A spreadsheet takes a cell that begins with one of these signs for a formula, in quotes too. */
+/**
+ * Escapes a CSV cell. A spreadsheet treats a cell that begins with one of these characters as a formula, even in
+ * quotes.
+ */
 function cellOf(text: string): string {
   const inert = /^[\s=+\-@]/.test(text) ? `'${text}` : text;
   return /^[\w.:-]*$/.test(inert) ? inert : `"${inert.replaceAll('"', '""')}"`;

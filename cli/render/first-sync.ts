@@ -1,9 +1,12 @@
-// What the first sync of a directory will do, in words, for the question that `mt sync` and the page ask.
+// Describes what the first sync of a directory will do, for the prompts of `mt sync` and the page.
 import type { Comparison, Example, Finding, FirstSync } from '../../codec/control/preview-api.ts';
 import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
-/** One sentence for each consequence. Empty if there is nothing to ask about. @param comparison null: every file counts as new. */
+/**
+ * Returns one sentence for each consequence; none if there is nothing to confirm.
+ * @param comparison null: every file counts as new.
+ */
 export function firstSyncWarnings(
   groupId: string,
   directory: string,
@@ -22,7 +25,7 @@ export function firstSyncWarnings(
   return [`Syncing ${directory} publishes ${contents} to ${people}.`, ...gitignoreAdvice(groupId, first, medium)];
 }
 
-/** @returns null if nothing is published. */
+/** Describes the number and size of the files to be published. @returns null if there are none. */
 function publishedText(first: FirstSync, comparison: Comparison | null): string | null {
   const unsure =
     comparison?.findings.filter(
@@ -71,13 +74,13 @@ export function offerText({ selection: { only, skip }, files, size }: NonNullabl
   return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
 }
 
-/** For somebody who may change the group's setting. */
+/** Returns the offer to apply .gitignore files, for a user who may change the group's setting. */
 export function gitignoreOffer(groupId: string, directory: string): string {
   return `${directory} has a .gitignore. ${groupId} can leave out what such files list, on every member's computer.`;
 }
 
 export interface FindingText {
-  /** Such as "8 different". */
+  /** The heading, such as "8 different". */
   readonly title: string;
   /** What syncing does with these files. */
   readonly effect: string;
@@ -96,7 +99,11 @@ export function describeFinding(finding: Finding, { has_synced }: Comparison): F
   };
 }
 
-/** @param hasSynced the folder's own records decide then, and the comparison does not read those. */
+/**
+ * Describes what syncing does with a finding's files.
+ * @param hasSynced no effect is predicted then: the folder's own records decide, and the comparison does not read
+ * those.
+ */
 function effectOf({ kind, outcome, files }: Finding, hasSynced: boolean): string {
   const them = files === 1 ? 'it' : 'them';
   if (kind === 'equal') return `The group already has ${them}.`;
@@ -129,7 +136,7 @@ function describeExample({ path, group_path, files }: Example): string {
   return `The folder ${path} is ${there} (${plural(files, 'file')})`;
 }
 
-/** What limits the comparison. */
+/** Returns notes on the limits of the comparison. */
 export function comparisonNotes(comparison: Comparison): string[] {
   const { is_exact, has_synced } = comparison;
   const notes: string[] = [];
@@ -149,7 +156,7 @@ export function purgeWarnings({ findings, has_purges }: Comparison): string[] {
   ];
 }
 
-/** For a terminal; not escaped. */
+/** Formats a comparison for a terminal. The lines are not escaped. */
 export function comparisonLines(groupId: string, comparison: Comparison): string[] {
   const lines = comparison.findings.flatMap((finding) => {
     const { title, effect, examples } = describeFinding(finding, comparison);
@@ -158,7 +165,7 @@ export function comparisonLines(groupId: string, comparison: Comparison): string
   return [`Your files, compared with ${groupId}:`, '', ...lines, '', ...comparisonNotes(comparison)];
 }
 
-/** The answer of `mt sync --dry-run --json`. Each file counts once. */
+/** Returns the output of `mt sync --dry-run --json`. Each file counts once. */
 export function comparisonJson({ findings }: Comparison): object {
   const counts = { equal: 0, new: 0, different: 0, elsewhere: 0, unchecked: 0 };
   for (const { kind, files } of findings) counts[kind] += files;

@@ -41,7 +41,7 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   return lines.join('\n');
 }
 
-/** What `--confirm` is about to publish. Empty if no entry waits. */
+/** Describes what `--confirm` is about to publish. Empty if no entry is waiting. */
 export function confirmWarnings(
   groupId: string,
   { held, waiting, more }: Result<ControlApi, 'preview_confirm'>,

@@ -1,5 +1,4 @@
-// Whether the server stores a group, in words.
-
+// Describes whether the server stores a group.
 import { describeStoreProblem } from '../../codec/causes/store-problems.ts';
 import type { Stored, StoreProblem } from '../../codec/tracker/store-api.ts';
 

@@ -1,4 +1,5 @@
-// `mt server backup` and `restore`: the tracker's own backup, with the server's part in it (codec/control/server-backup.ts).
+// Implements `mt server backup` and `restore`: the tracker's own backup, with the server's part in it
+// (codec/control/server-backup.ts).
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
@@ -23,26 +24,31 @@ import { offsiteSteps, storeSteps } from './restore-steps.ts';
 import { runMt } from './run-mt.ts';
 import { STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
 
-/** The options that name a place of the old computer which the new one needs no copy of. */
+/** The options that are not restored, because they name paths that only the old computer needed. */
 const NOT_RESTORED = ['data-dir', 'socket'];
 const NAMED_FILES = ['cert', 'key', 'config', 'packages', 'backup', 'store'];
 
-/** What the running daemon says of itself. */
+/** What the running daemon reports about itself. */
 export interface DaemonFacts {
   readonly data_dir: string;
   readonly user_id: string | null;
   readonly folders: readonly FolderRoot[];
 }
 
-/** @param file absolute. @param daemon null if none answers. @throws MtError */
+/**
+ * Writes a backup, and records it as the last one.
+ * @param file absolute.
+ * @param daemon null if no daemon responds.
+ * @throws MtError
+ */
 export async function backUpServer(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
   const made = await writeServerBackup(file, daemon, signal);
-  // The backup is good also if this disk is full.
+  // The backup is valid even if this disk is full.
   orNull(() => writeDocument('last-backup', { at: made.last_backup_at }));
   return made;
 }
 
-/** As `backUpServer`, for a temporary file, which does not count as the last backup. */
+/** Writes a backup without recording it as the last one, as for a temporary file. */
 export async function writeServerBackup(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
   const folders = daemon?.folders.map(({ group_id, path, mode }) => ({ group_id, path, mode })) ?? [];
   requireOutsideFolders(
@@ -80,27 +86,32 @@ function offsiteOptions(): ServerBackup['offsite'] {
   return { repository: variables.RESTIC_REPOSITORY!, keep, limit, ping };
 }
 
-/** By group, the steps for a synced or kept folder whose files are on this computer already. */
+/** By group, the remaining steps for a synced or kept folder whose files are already on this computer. */
 type FolderSteps = ReadonlyMap<string, readonly string[]>;
 
 interface Restored {
   readonly counts: string;
   readonly alone: boolean;
   readonly suspended_links: number;
-  /** The backup's state differs from a replay of its log. */
+  /** Set if the backup's state differs from a replay of its log. */
   readonly warning?: string;
-  /** Absent in a backup of `mt trackerd backup`. */
+  /** The server's part. It is absent in a backup of `mt trackerd backup`. */
   readonly server?: ServerBackup;
 }
 
 /** What an off-site restore has put on this computer. */
 interface RestoredFiles {
   readonly folderSteps: FolderSteps;
-  /** It has the store's groups. */
+  /** The directory that contains the store's groups. */
   readonly storeDirectory?: string | undefined;
 }
 
-/** @param file absolute. @param daemon one that already runs on this computer. @throws MtError */
+/**
+ * Restores the tracker, the options and the certificates, and returns the remaining manual steps.
+ * @param file absolute.
+ * @param daemon a daemon that already runs on this computer.
+ * @throws MtError
+ */
 export async function restoreServer(file: string, daemon: DaemonFacts | null, files?: RestoredFiles) {
   requireNoServerData();
   refuseDirectory(file);
@@ -136,7 +147,10 @@ export async function restoreServer(file: string, daemon: DaemonFacts | null, fi
   return { json: { file, alone, suspended_links, steps, ...(warning && { warning }) }, text };
 }
 
-/** Names the newest backup, since an older one would bring back access that was withdrawn. */
+/**
+ * Throws if `path` is a directory. The error names the newest backup in it, because an older one would restore access
+ * that was revoked.
+ */
 function refuseDirectory(path: string): void {
   const names = orNull(() => readdirSync(path));
   if (names === null) return;
@@ -148,7 +162,10 @@ function refuseDirectory(path: string): void {
   throw new MtError('INVALID_ARGUMENT', `${path} is a directory, not a backup`, advice);
 }
 
-/** A daemon may be here already, since a member's computer can become the server. */
+/**
+ * Throws if a tracker or gateway has data here. A daemon's data is allowed, because a member's computer can become the
+ * server.
+ */
 export function requireNoServerData(): void {
   const marks = [join(ownTrackerDir(process.env), 'tracker.sqlite'), join(defaultGatewayDir(), 'identity.pem')];
   const used = marks.filter((path) => orNull(() => statSync(path).size)).map((path) => dirname(path));
@@ -204,7 +221,10 @@ function remainingSteps(
   ];
 }
 
-/** The old path is offered only where it can be made, since this computer may have other users and disks. */
+/**
+ * Returns the command that sets a folder up again. It uses the old path only if that is usable, because this computer
+ * may have other users and disks.
+ */
 function folderCommand({ group_id, path, mode }: ServerBackup['folders'][number]): string {
   const fits = existsSync(mode === 'send' ? path : dirname(path));
   const directory = fits ? shellWord(path) : '<directory>';
@@ -215,7 +235,7 @@ function folderCommand({ group_id, path, mode }: ServerBackup['folders'][number]
   return `mt ${words}${fits ? '' : `, which was ${path} on the old server`}`;
 }
 
-/** The fingerprints of the daemons or gateways with these data directories. */
+/** Returns the fingerprints of the daemons or gateways with these data directories. */
 function keysIn(...directories: string[]): string[] {
   const keyOf = (directory: string): string =>
     fingerprintOf(new X509Certificate(readFileSync(join(directory, 'identity.pem'))).publicKey);

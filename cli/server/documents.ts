@@ -14,23 +14,26 @@ const lastStartSchema = v.object({
   id: v.string(),
   url: v.pipe(v.string(), v.url()),
   gateway_dir: v.string(),
-  /** The host of `url` has been an IP address of this computer. */
+  /** Whether the host of `url` has been an IP address of this computer. */
   is_own_address: v.optional(v.boolean()),
-  /** With these options, the gateway has listened on port 443. */
+  /** Whether the gateway has listened on port 443 with these options. */
   had_https_port: v.optional(v.boolean()),
 });
 export type LastStart = Readonly<v.InferOutput<typeof lastStartSchema>>;
 
 export const launchSchema = v.object({
   options: optionsSchema,
-  /** `parent`: it runs in the background, and writes its `Outcome` to stdout. */
+  /** The output format. `parent`: the supervisor runs in the background, and writes its `Outcome` to stdout. */
   output: v.picklist(['parent', 'text', 'json']),
-  /** `--yes` */
+  /** Whether `--yes` was given. */
   is_confirmed: v.optional(v.boolean()),
 });
 export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
 
-/** Of the status, only what `mt server start` acts on. It prints the rest as it is. */
+/**
+ * The schema of an `Outcome`. It checks only the status fields that `mt server start` acts on; the rest is printed
+ * unchanged.
+ */
 const outcomeSchema = v.union([
   v.object({ error: storedErrorSchema }),
   v.object({
@@ -42,13 +45,13 @@ const outcomeSchema = v.union([
   }),
 ]);
 
-/** Unix ms. */
+/** A timestamp, in Unix ms. */
 const timeSchema = v.object({ at: v.number() });
-/** For a file of which only the existence counts. */
+/** The schema of a file of which only the existence matters. */
 const markerSchema = v.object({});
 
 export const DOCUMENTS = {
-  /** Of the last start that succeeded, or of a restore. */
+  /** The options of the last successful start, or of a restore. */
   options: optionsSchema,
   'last-start': lastStartSchema,
   /** A typed `--registration`, until the tracker has applied it. */
@@ -56,11 +59,11 @@ export const DOCUMENTS = {
   /** Why the last start with the stored options failed, since nobody may have watched it. */
   failure: storedErrorSchema,
   'last-backup': timeSchema,
-  /** It exists while a change of access is in no backup, or a newly marked directory has none. */
+  /** Exists while a change of access is in no backup, or a newly marked directory has no backup. */
   'backup-due': markerSchema,
-  /** It exists once this server has given a backup directory its marker. */
+  /** Exists once this server has given a backup directory its marker. */
   'backup-marked': markerSchema,
-  /** It exists while this server has a store: from its founding or a `--store DIR`, until `--store off`. */
+  /** Exists while this server has a store: from its founding or a `--store DIR`, until `--store off`. */
   store: markerSchema,
   offsite: offsiteSettingsSchema,
   /** The options of the server that this one replaces, from a restore until `mt offsite start` or `stop`. */
@@ -68,15 +71,18 @@ export const DOCUMENTS = {
   'offsite-record': offsiteRecordSchema,
   /** The last change of access since `mt offsite start`. */
   'offsite-due': timeSchema,
-  /** What `mt server start` wants of the supervisor that systemd is starting. */
+  /** The request from `mt server start` to the supervisor that systemd is starting. */
   launch: v.object({ ...timeSchema.entries, launch: launchSchema }),
-  /** That supervisor's answer. */
+  /** That supervisor's response. */
   outcome: v.custom<Outcome>((value) => v.is(outcomeSchema, value)),
 };
 export type DocumentName = keyof typeof DOCUMENTS;
 export type Document<N extends DocumentName> = Readonly<v.InferOutput<(typeof DOCUMENTS)[N]>>;
 
-/** What the file is, and what a person does about its damage. The files that are not here are markers, or last for one start. */
+/**
+ * For each file, its description and the advice if it is damaged. The files that are not listed are markers, or last
+ * for only one start.
+ */
 export const IF_DAMAGED: Partial<Record<DocumentName, { readonly what: string; readonly advice: string }>> = {
   options: {
     what: "The server's options",

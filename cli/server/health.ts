@@ -1,11 +1,12 @@
-// Reads the server's health for its tracker. It runs `mt server status`, so operators get the same warnings as a shell, and a disk that
-// hangs cannot stop the supervisor. It runs only when an operator asks, and writes no file, so it works on a full disk.
+// Reads the server's health for its tracker. It runs `mt server status`, so operators get the same warnings as a shell,
+// and a hung disk cannot stop the supervisor. It runs only at an operator's request, and writes no file, so it works on
+// a full disk.
 import { type Health, WARNING_LENGTH_MAX, WARNINGS_REPORTED_MAX } from '../../codec/tracker/health.ts';
 import { runMt } from './run-mt.ts';
 import type { FullStatus, ServerWarning } from './status.ts';
 
 const STATUS_MS_MAX = 60_000;
-/** Checking the downloads hashes all of them. */
+/** How long the check of the installers is cached, because it hashes all of them. */
 const PACKAGES_CHECK_MS = 3_600_000;
 
 export class HealthReader {
@@ -16,7 +17,7 @@ export class HealthReader {
     this.#socket = socket;
   }
 
-  /** @throws MtError */
+  /** Returns the server's current health. @throws MtError */
   async read(): Promise<Health> {
     const atMs = performance.now();
     const known = this.#packages && atMs - this.#packages.atMs < PACKAGES_CHECK_MS ? this.#packages.warnings : null;

@@ -13,23 +13,23 @@ export const RESTART = 'mt server stop, then mt server start';
 
 export interface ProgramStatus<Name extends string = ProgramName> {
   readonly name: Name;
-  /** `failed`: it needs a person, and is not restarted. */
+  /** `failed`: the program needs manual repair, and is not restarted. */
   readonly state: 'running' | 'restarting' | 'stopped' | 'failed';
   readonly pid: number | null;
   readonly restarts: number;
   readonly message: string | null;
-  /** null while it does not run. */
+  /** The program's version; null while it is not running. */
   readonly version: string | null;
 }
 
 export interface StoreStatus extends Pick<ProgramStatus, 'pid' | 'restarts' | 'message'> {
-  /** It has a directory for each group. */
+  /** The store's directory, with a subdirectory for each group. */
   readonly path: string;
-  /** `starting`: it runs, but is not logged in or has no directory yet. `missing`: the directory is gone. */
+  /** `starting`: the store runs, but is not logged in or has no directory yet. `missing`: the directory is gone. */
   readonly state: ProgramStatus['state'] | 'starting' | 'missing';
-  /** Bytes of the groups' current files; null unless the store was asked, and has answered. */
+  /** The bytes of the groups' current files; null unless the store was queried and has responded. */
   readonly size: number | null;
-  /** Why it last ended unasked. */
+  /** Why the store last exited unexpectedly. */
   readonly last_end: string | null;
 }
 
@@ -38,7 +38,7 @@ export interface ServerWarning {
   readonly code: string;
   /** What is wrong, and what to do. */
   readonly message: string;
-  /** It usually ends by itself. */
+  /** Set if the problem usually clears by itself. */
   readonly is_passing?: true;
   /** The first paths that it concerns. Only a shell on the server shows them, since operators need not be members. */
   readonly files?: readonly string[];
@@ -48,12 +48,12 @@ export interface ServerStatus {
   readonly url: string | null;
   /** With --domain: the port on this computer to which port 443 must lead. */
   readonly gateway_port: number | null;
-  /** The supervisor's. */
+  /** The supervisor's process id. */
   readonly pid: number | null;
   readonly version: string;
   readonly programs: readonly ProgramStatus[];
   readonly store: StoreStatus | null;
-  /** Absent until the tracker has reported them. store-warnings.ts replaces them with its warnings. */
+  /** The team groups, once the tracker has reported them. store-warnings.ts replaces them with its warnings. */
   readonly team_groups?: TeamGroups | undefined;
   readonly warnings: readonly ServerWarning[];
   /** Unix ms. */
@@ -63,7 +63,7 @@ export interface ServerStatus {
   readonly backup_problem: string | null;
 }
 
-/** The answer of `mt server status`. */
+/** The output of `mt server status`. */
 export type FullStatus = ServerStatus & Pick<Health, 'disk_free' | 'disk_size' | 'certificate_until' | 'offsite'>;
 
 export interface Launched {
@@ -71,10 +71,12 @@ export interface Launched {
   readonly text: string;
 }
 
-/** The supervisor's one line to the `mt server start` that waits for it. */
+/** The result of a start, which the supervisor sends as one line to the waiting `mt server start`. */
 export type Outcome = Launched | { readonly error: ErrorWire };
 
-/** An error in one of the server's files. Nothing limits the length of its sentences when it is written. */
+/**
+ * An error as stored in the server's files. Its texts have no length limit, because none is applied when it is written.
+ */
 export const storedErrorSchema = v.object({
   ...errorWireSchema.entries,
   message: v.string(),

@@ -18,7 +18,7 @@ import { logFile, storedOptions } from './files.ts';
 import { RESTART, type ServerStatus, type ServerWarning, type StoreStatus, sentenceOf } from './status.ts';
 import { storeSocketOf } from './store.ts';
 
-/** The server's status must not wait for a tracker or a disk. */
+/** The timeout for querying a daemon. The server's status must not wait for a tracker or a disk. */
 const ANSWER_MS_MAX = 2_000;
 const LISTED_MAX = 20;
 
@@ -27,12 +27,15 @@ export interface StoreFacts {
   readonly store: Pick<StoreStatus, 'path' | 'state'> | null;
   /** The folders of the member's daemon on this computer. */
   readonly folders: readonly FolderRoot[];
-  /** The store's answer; null if it gave none, and absent if it was not asked. */
+  /** The store's response; null if it gave none, and absent if it was not queried. */
   readonly shown?: Shown | null | undefined;
   readonly socket: string;
 }
 
-/** @param asksStore false just after a start, when every folder is still catching up. */
+/**
+ * Adds the store's size and warnings to a status.
+ * @param queriesStore false just after a start, when every folder is still catching up.
+ */
 export async function withStoreWarnings(
   { team_groups: teamGroups, ...status }: ServerStatus,
   { signal, asksStore }: { signal: AbortSignal; asksStore: boolean },
@@ -75,7 +78,7 @@ export function storeWarnings(facts: StoreFacts): ServerWarning[] {
   ];
 }
 
-/** Opens a connection for one piece of work. @returns null if the daemon does not answer. */
+/** Runs `work` on a temporary connection to a daemon. @returns null if the daemon does not respond. */
 export async function asking<T>(
   socket: string,
   signal: AbortSignal,
@@ -158,7 +161,10 @@ function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWar
   ];
 }
 
-/** What does not end by itself. It names no file, because operators who are no members read it. */
+/**
+ * Describes a group's problem that does not clear by itself. It names no file, because operators who are not members
+ * read it.
+ */
 function problemOf(
   { group_id, folder, error, has_unstorable }: Shown['groups'][number],
   socket: string,

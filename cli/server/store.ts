@@ -1,4 +1,4 @@
-// The supervisor's care of the store, a second daemon that keeps every team group. Its troubles are warnings, and stop nothing else.
+// Supervises the store, a second daemon that keeps every team group. Its problems are warnings, and stop nothing else.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Questions, type Report, STORE_VARIABLE } from '../../codec/control/supervision.ts';
@@ -13,24 +13,32 @@ import { ofOwnTracker } from './registration.ts';
 import { runMt } from './run-mt.ts';
 import { RESTART, type ServerWarning, type StoreStatus } from './status.ts';
 
-/** The value of `--store` for none. */
+/** The value of `--store` that turns the store off. */
 export const STORE_OFF = 'off';
-/** A start waits this long for the store to log in, and to move its directories if `--store` has changed. It goes on afterwards. */
+/**
+ * How long a start waits for the store to log in, and to move its directories if `--store` has changed. The start then
+ * continues anyway.
+ */
 const START_MS_MAX = 30_000;
 const STARTING = 'It is starting.';
 
-/** Where the groups are stored; null without a store. A server that an earlier release has founded has none until it gets `--store`. */
+/**
+ * Returns the directory of the stored groups; null without a store. A server founded by an earlier release has none
+ * until it gets `--store`.
+ */
 export function storeDirectoryOf({ store }: ServerOptions): string | null {
   if (typeof store === 'string') return store === STORE_OFF ? null : store;
   return hasDocument('store') ? join(stateDir(process.env), 'stored-groups') : null;
 }
 
-/** It has the store's key and databases. */
+/** Returns the directory with the store's key and databases. */
 export function storeDataDir(): string {
   return join(stateDir(process.env), 'store');
 }
 
-/** Beside the daemon's, if the path would otherwise be too long. */
+/**
+ * Returns the store's control socket: in its data directory, or beside the daemon's socket if that path is too long.
+ */
 export function storeSocketOf({ socket }: ServerOptions): string {
   return (
     orNull(() => requireSocketPath(join(storeDataDir(), 'ctl.sock'))) ??
@@ -38,7 +46,10 @@ export function storeSocketOf({ socket }: ServerOptions): string {
   );
 }
 
-/** For `--store off`, once the tracker runs. @throws MtError NEEDS_ATTENTION while only the store has some files. */
+/**
+ * Retires the store for `--store off`. The tracker must be running.
+ * @throws MtError NEEDS_ATTENTION while only the store has some files.
+ */
 export async function retireStore(isConfirmed: boolean): Promise<void> {
   if (!hasDocument('store')) return;
   await runMt(ofOwnTracker('retire_store', ...(isConfirmed ? ['--yes'] : []))).catch((error: unknown) => {
@@ -51,7 +62,7 @@ export async function retireStore(isConfirmed: boolean): Promise<void> {
 interface StoreSpec extends Pick<ProgramSpec, 'env' | 'isForeground'> {
   readonly directory: string;
   readonly socket: string;
-  /** The key of the member's daemon on this computer. */
+  /** Returns the key of the member's daemon on this computer. */
   readonly beside: () => string | undefined;
 }
 
@@ -60,7 +71,7 @@ export class Store {
   readonly #program: Program<'store'>;
   readonly #stopping = new AbortController();
   readonly #firstOutcome = Promise.withResolvers<void>();
-  /** Of the process that runs now. */
+  /** The problem that the current process has reported. */
   #problem: string | null = STARTING;
   #refusal: Report['store_refusal'];
 
@@ -78,7 +89,7 @@ export class Store {
     });
   }
 
-  /** Resolves once it stores, or has met a problem. */
+  /** Starts the store. Resolves once it is working, or has reported a problem. */
   async start(busyUntilMs: number): Promise<void> {
     orNull(() => writeDocument('store', {}));
     await this.#program.start({ busyUntilMs, retries: () => true }).catch(() => {});
@@ -128,7 +139,7 @@ export class Store {
     this.#firstOutcome.resolve();
   }
 
-  /** The code goes through pipes only. */
+  /** Creates the store's login code, which is passed only through pipes. */
   #makeCode(): Promise<Questions['store_code']> {
     const beside = this.#spec.beside();
     const words = ofOwnTracker('store_code', ...(beside ? [`--beside=${beside}`] : []));

@@ -42,7 +42,7 @@ export class Supervisor {
   readonly #options: ServerOptions;
   readonly #programs: Record<ProgramName, Program>;
   readonly #store: Store | null;
-  /** The person accepts that `--store off` leaves some files without a copy. */
+  /** Whether the user accepts that `--store off` leaves some files without a copy. */
   readonly #isConfirmed: boolean;
   readonly #backups: BackupSchedule | null;
   readonly #offsite: OffsiteSchedule;
@@ -50,7 +50,10 @@ export class Supervisor {
   #reported: Report = {};
   #stopped: Promise<void> | null = null;
   readonly #last = readDocument('last-start');
-  /** Nobody may be watching a start with the stored options, so it keeps what works. Any other start is all or nothing. */
+  /**
+   * Whether this start uses the stored options. It may then be unattended, so it keeps running whatever works. Any
+   * other start is all or nothing.
+   */
   readonly #isRepeat: boolean;
   readonly #watch: GatewayWatch;
   #isStored = false;
@@ -103,18 +106,19 @@ export class Supervisor {
   }
 
   /**
-   * Resolves when all three are ready, and then stores the options. With stored options, it also resolves when a program has to be retried, or
-   * when another than the tracker has failed. After a rejection, the caller stops it.
+   * Starts the programs, and stores the options once all three are ready. With stored options, it also resolves when a
+   * program has to be retried, or when a program other than the tracker has failed. After a rejection, the caller must
+   * call `stop`.
    * @param wasKilled the previous supervisor's programs may still be stopping.
    * @throws MtError
    */
   async start(wasKilled: boolean): Promise<void> {
     const { tracker } = this.#programs;
-    // Without it, a new cluster would be open to everybody.
+    // Throws if the file is damaged: without it, a new cluster would be open to everybody.
     readIntact('registration-due');
     await this.#untilNetwork();
     const busyUntilMs = wasKilled ? performance.now() + STOP_MS_MAX : 0;
-    // With its data locked, the owner has gone back to a separate tracker.
+    // Locked data is not retried: it means that the owner has gone back to a separate tracker.
     const retries = ({ code }: MtError): boolean => this.#isRepeat && code !== 'DATA_DIR_LOCKED';
     await tracker.start({ busyUntilMs, retries }).catch((error: unknown) => {
       throw explainedFailure(error, 'tracker', readDocument('options') ?? {});
@@ -154,14 +158,17 @@ export class Supervisor {
     }, GATEWAY_CHECK_MS).unref();
   }
 
-  /** A full disk stops nothing for this. */
+  /** Records this start. A failure, as on a full disk, is ignored. */
   #noteLastStart(): void {
     const { known } = this.#watch;
     const id = seriesOf(this.#reported.cluster_id!);
     if (known) orNull(() => writeDocument('last-start', { ...known, id, gateway_dir: this.#gatewayDir }));
   }
 
-  /** The tracker is last, so that the others can tell it that they go offline. @param isAsked false after a failed start. */
+  /**
+   * Stops all programs. The tracker is last, so that the others can notify it that they go offline.
+   * @param isRequested false after a failed start.
+   */
   stop(isAsked: boolean): Promise<void> {
     const { tracker, daemon, gateway } = this.#programs;
     this.#stopped ??= (async () => {
@@ -251,11 +258,14 @@ function gatewayWords(options: ServerOptions): string[] {
   const flags = Object.entries(options)
     .filter(([name]) => programOf(name) === 'gateway')
     .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
-  // By default it would follow the daemon, which may belong to another cluster.
+  // Names the trackers. By default the gateway would follow the daemon, which may belong to another cluster.
   return ['gateway', '--json', ...(existsSync(trackers) ? [`--tracker-info=${trackers}`] : []), ...flags];
 }
 
-/** The container image names one metrics port for whichever program it runs. Here the tracker gets it. */
+/**
+ * Returns the programs' environment. The container image sets one metrics port for whichever program it runs, and here
+ * only the tracker keeps it.
+ */
 function environment(): NodeJS.ProcessEnv {
   const isTaken = ([name, value]: [string, string | undefined]): boolean =>
     /^MT_(PEERD|GATEWAY)_METRICS_PORT$/.test(name) && value !== '0' && value === process.env.MT_TRACKERD_METRICS_PORT;

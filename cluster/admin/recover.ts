@@ -1,5 +1,5 @@
-// mt-trackerd recover: makes a new cluster from the data of one tracker, after a cluster lost most of its trackers for good. It explains
-// the consequences and asks before it changes anything.
+// mt-trackerd recover: founds a new cluster on one tracker's data, after most trackers were lost for good. It explains
+// the consequences and prompts for confirmation before it changes anything.
 import { createInterface } from 'node:readline/promises';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -34,14 +34,14 @@ export interface Found {
   readonly droppedCount: number;
   /** The state file is damaged, and the log can rebuild it. */
   readonly isRebuilt: boolean;
-  /** Of a backup whose state differs from a replay of its log. */
+  /** Set for a backup whose state differs from a replay of its log. */
   readonly warning: string | null;
   /** Unix ms of the last command; 0 when there is none. */
   readonly lastAt: number;
   readonly counts: string;
   /** The links that show later content or take uploads, which a new cluster suspends. */
   readonly openLinkCount: number;
-  /** A new cluster ends them. */
+  /** The app passwords, which a new cluster revokes. */
   readonly appPasswordCount: number;
   /** What a new cluster undoes, as steps for the operator. */
   readonly accessSteps: readonly string[];
@@ -95,7 +95,7 @@ export function suspensionLines({ openLinkCount, appPasswordCount }: Found): str
   ];
 }
 
-/** Verifies the data first, since a cluster must not be founded on damaged data. */
+/** Verifies and summarises the data to recover, since a cluster must not be founded on damaged data. */
 export function inspect(archive: Archive, dataDir: string, before?: number): Found {
   const { state, isRebuilt, warning = null } = verifyFor(archive, before);
   const lastIndex = before === undefined ? archive.log.lastIndex() : before - 1;
@@ -124,7 +124,7 @@ function verifyFor(archive: Archive, before: number | undefined): Verified & { r
   return archive.origin === null ? verifyArchive(archive) : verifyBackup(archive);
 }
 
-/** Applies the entries before that one, and no later one. */
+/** Replays and verifies only the entries below the index `before`. */
 function verifyBefore(archive: Archive, before: number): { report: string; state: State } {
   const last = archive.log.lastIndex();
   if (before < 2 || before > last) {
@@ -143,7 +143,10 @@ function verifyBefore(archive: Archive, before: number): { report: string; state
   return { report: '', state };
 }
 
-/** This tracker alone votes; the others are awaited under their numbers, and removed numbers stay taken. */
+/**
+ * Plans the new cluster. This tracker is the only voter, the others are awaited under their numbers, and removed
+ * numbers stay taken.
+ */
 export function plan(number: number, info: TrackerInfo, { membership, lastAt }: Found): NewCluster {
   const incarnation = randomToken();
   const records: Record<string, NodeInfo> = {};

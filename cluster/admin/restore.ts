@@ -29,7 +29,9 @@ import { type Found, inspect, plan, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
-/** In the data directory. The data is prepared there, so that an interrupted restore can be run again. */
+/**
+ * The subdirectory of the data directory in which data is prepared, so that an interrupted restore can be run again.
+ */
 const STAGING = 'restoring';
 
 export const restore: Subcommand = {
@@ -40,7 +42,8 @@ export const restore: Subcommand = {
     const { values, positionals } = parseOptions(argv, {
       ...options,
       json: { type: 'boolean' },
-      // For `mt server restore`, which gets its part in the answer. The value lists the keys that this computer still has.
+      // For `mt server restore`, which gets its part of the backup in the output. Lists the keys that this computer
+      // still has.
       server: { type: 'string' },
     });
     const [typed, ...place] = positionals;
@@ -48,7 +51,7 @@ export const restore: Subcommand = {
     const flags = (['data-dir', 'cluster-key'] as const).flatMap((name) =>
       values[name] === undefined ? [] : `--${name}=${values[name]}`,
     );
-    // The tracker's own reading of these, so that its configuration file and environment count too.
+    // Parse these as the tracker does, so that its configuration file and environment apply too.
     const args = parseTrackerArguments([...flags, '--', ...place], env);
     requireNoData(args.dataDir);
     requireKeyOutside(args.clusterKey, args.dataDir);
@@ -112,7 +115,7 @@ function requireNoData(dataDir: string): void {
   );
 }
 
-/** @throws MtError PATH_NOT_FOUND */
+/** Throws PATH_NOT_FOUND unless the path is a regular file. */
 export function requireBackupFile(file: string): void {
   if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
     throw new MtError(
@@ -126,7 +129,7 @@ export function requireBackupFile(file: string): void {
 async function readBackup(file: string): Promise<{ found: Found; saved: BackupInfo }> {
   requireBackupFile(file);
   return withArchive(file, (archive) => {
-    // Such a copy remembers its votes only up to the moment of copying.
+    // A plain copy of a data directory lacks the votes that were cast after it was made.
     if (archive.origin === null) {
       const suggestion = 'To found a cluster on a copy of a data directory, use: mt trackerd recover';
       throw new MtError('INVALID_ARGUMENT', `${file} was not written by mt trackerd backup`, suggestion);
@@ -137,13 +140,18 @@ async function readBackup(file: string): Promise<{ found: Found; saved: BackupIn
   });
 }
 
-/** The numbers of the cluster's trackers. An earlier release's backup of an unchanged cluster leaves it to the tracker file. */
+/**
+ * Returns the cluster's tracker numbers. For an earlier release's backup of an unchanged cluster, they come from the
+ * tracker file.
+ */
 function membersOf({ membership }: Found, { founders }: BackupInfo, { addresses }: TrackerInfo): number[] {
   const current = currentMembers(membership).map(({ number }) => number);
   return current.length > 0 ? current : (founders.length > 0 ? founders : addresses).map((_, at) => at + 1);
 }
 
-/** A tracker without arguments is number 1. Its tracker file is made from the membership in the backup. */
+/**
+ * Builds the tracker file from the backup's membership, for a tracker that runs without arguments and so is number 1.
+ */
 function ownInfoOf({ membership }: Found, founders: Address[]): TrackerInfo {
   const roster = rosterOf(membership).toSorted((a, b) => a.number - b.number);
   const addresses = roster.length > 0 ? roster.map(({ host, port }) => ({ host, port })) : founders;
@@ -157,7 +165,10 @@ function ownInfoOf({ membership }: Found, founders: Address[]): TrackerInfo {
   );
 }
 
-/** @throws MtError PATH_NOT_FOUND, UNTRUSTED_CLUSTER. It never replaces a key file. */
+/**
+ * Returns the installed key, or else the backup's, after checking its fingerprint. A key file is never replaced.
+ * @throws MtError PATH_NOT_FOUND, UNTRUSTED_CLUSTER
+ */
 function chooseKey(saved: BackupInfo, path: string, info: TrackerInfo): { pem: string; isInstalled: boolean } {
   const installed = readKeyFile(path);
   const pem = installed ?? saved.pem;

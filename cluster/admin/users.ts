@@ -21,13 +21,13 @@ const OWN = {
   'dry-run': { type: 'boolean' },
   off: { type: 'boolean' },
 } as const;
-/** A flag that another verb ignored could make `suspend --dry-run` suspend. */
+/** The verb to which each flag belongs. If other verbs ignored it, `suspend --dry-run` would really suspend. */
 const VERB_OF_FLAG = { successor: 'remove', 'dry-run': 'remove', off: 'operator' } as const;
 
 interface Request {
   readonly user_id: string;
   readonly flags: { readonly [F in keyof typeof OWN]?: (F extends 'successor' ? string : boolean) | undefined };
-  /** @param isNew trackers up to 0.6.0 do not know it. */
+  /** Calls the cluster. @param isNew trackers up to 0.6.0 do not support the call. */
   readonly call: <M extends keyof AdminApi>(
     method: M,
     params: Params<AdminApi, M>,
@@ -35,7 +35,7 @@ interface Request {
   ) => Promise<Result<AdminApi, M>>;
 }
 
-/** The answer's fields beside `user_id`, and its lines. */
+/** A verb's output: its JSON fields besides `user_id`, and its text lines. */
 type Answer = readonly [json: object, lines: readonly string[]];
 
 const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {

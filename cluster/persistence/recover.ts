@@ -27,7 +27,10 @@ export interface NewCluster {
   readonly retired?: readonly string[];
 }
 
-/** In one transaction. Everything in the log counts as decided: whatever was acknowledged is in it, as far as this tracker had it. */
+/**
+ * Turns the data directory into a new cluster's, in one transaction. Every entry in the log counts as committed, so
+ * that all acknowledged entries that this tracker had are kept.
+ */
 export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut): void {
   const { number, incarnation, clusterId, membership } = cluster;
   using db = closing(openDatabase(join(dataDir, DATABASE_FILE)));
@@ -37,7 +40,7 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
   const index = cut?.before ?? log.lastIndex() + 1;
   const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;
   const data = encodeMembership(membership);
-  // The mark's promises were made to the old cluster.
+  // The watermark applies only to the old cluster.
   rmSync(join(dataDir, MARK_FILE), { force: true });
   db.transaction(() => {
     if (cut) cutLog(records, snapshots, log, cut);
@@ -51,8 +54,8 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
 }
 
 /**
- * They are in the log before the tracker starts, so it serves no link that may have ended since the backup. The only voter would log the
- * upgrade at once anyway.
+ * Returns the new cluster's first commands. They are logged before the tracker starts, so it never serves a link that
+ * may have been revoked since the backup. The only voter would log the upgrade at once anyway.
  */
 function firstCommands({ atMs: at, retired = [] }: NewCluster): { kind: 'command'; data: Uint8Array }[] {
   const envelope = { clientId: null, seq: 0, acked: 0, actor: { fingerprint: null, session: null }, at };

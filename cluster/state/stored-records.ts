@@ -59,12 +59,12 @@ type RowOf<S extends readonly Kind[]> = readonly [number, ...{ readonly [I in ke
 export interface Loader<T = StateRecord> {
   readonly table: number;
   readonly kinds: readonly Kind[];
-  /** Fields behind these may be missing, in rows that an earlier release wrote. */
+  /** The number of mandatory fields. Rows that an earlier release wrote may lack the rest. */
   readonly required: number;
   readonly load: (found: Found, row: never) => T;
 }
 
-/** What rows name, found by its id. */
+/** Resolves the ids in stored rows to records that are already loaded. */
 export class Found {
   readonly state: State;
 
@@ -89,7 +89,7 @@ export class Found {
   }
 }
 
-/** Binds the kinds of a row's fields to what is made of it. */
+/** Defines a table's loader from its field types and a function that builds the record. */
 export function loader<const S extends readonly Kind[], T>(
   table: number,
   kinds: S,
@@ -99,7 +99,10 @@ export function loader<const S extends readonly Kind[], T>(
   return { table, kinds, required, load };
 }
 
-/** Checked by hand: a schema would take as long as all the rest. @throws StateDamageError */
+/**
+ * Validates a row and loads it. The check is written out, since a schema would double the load time.
+ * @throws StateDamageError
+ */
 export function loadRow<T>(found: Found, target: Loader<T> | undefined, row: readonly unknown[]): T {
   if (target === undefined) throw damaged('a row of an unknown table');
   const { kinds, required } = target;

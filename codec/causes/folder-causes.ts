@@ -1,4 +1,4 @@
-// The rows of the table of causes for which a folder, or a path in it, does not sync.
+// The causes for which a folder, or a path in it, does not sync.
 import { type Cause, problem, type Remedy, titled, type Words } from './cause.ts';
 
 const FILES_STAY = 'The files stay on this computer, and no longer sync';
@@ -15,7 +15,7 @@ function stopped<Name extends string = never>(
   return titled(title, text, { severity: 'stopped', remedy, notice });
 }
 
-/** `count`, if there is one, is the number of files that do not fit. */
+/** Defines a cause for a full disk. The optional argument `count` is the number of files that do not fit. */
 function diskFull<Name extends string = never>(atTerminal: Words<Name>): Cause<Name> {
   const text: Words<Name> = (args, say) => {
     const { count } = args as { readonly count?: string };

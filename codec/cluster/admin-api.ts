@@ -14,7 +14,7 @@ import { storeCopiesSchema, storedSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
 
-/** Number in the certificate of an administrator. */
+/** The tracker number in the cluster admin's certificate. */
 export const ADMIN_NUMBER = 0;
 export const adminHelloSchema = v.strictObject({ role: v.literal('admin') });
 
@@ -31,7 +31,7 @@ export type AdminAction = v.InferOutput<typeof adminActionSchema>;
 export const adminResultSchema = v.strictObject({ number: countSchema });
 export type AdminResult = v.InferOutput<typeof adminResultSchema>;
 
-/** In pages: pass `next` as `after` until it is null. */
+/** Declares a paginated method: callers pass `next` as `after` until it is null. */
 function listing<const R extends v.ObjectEntries>(rows: R) {
   return {
     params: v.strictObject({
@@ -42,7 +42,7 @@ function listing<const R extends v.ObjectEntries>(rows: R) {
   };
 }
 
-/** Enough for the manifest of at least one large file. */
+/** The smallest metadata quota, in bytes: enough for the manifest of one large file. */
 export const METADATA_PER_USER_MIN = 64 * 1024;
 /** Who may create an account: everybody, or only holders of an invitation. */
 const registrationSchema = v.picklist(['open', 'invited']);
@@ -50,14 +50,20 @@ export type Registration = v.InferOutput<typeof registrationSchema>;
 /** Whether every account needs a second factor, or only those with an authenticator app. */
 const factorPolicySchema = v.picklist(['required', 'optional']);
 export type FactorPolicy = v.InferOutput<typeof factorPolicySchema>;
-/** A login code, and the gateway's page with it; null without a gateway. */
+/** A login code, and its URL at the gateway. `url` is null without a gateway. */
 const issuedCodeSchema = v.strictObject({ code: v.string(), url: v.nullable(v.string()) });
 export type IssuedCode = v.InferOutput<typeof issuedCodeSchema>;
-/** It has a login code if the account is protected and has no app, since it could not log in otherwise. */
+/**
+ * The result of enabling an account. It has a login code if the account needs a second factor and has no authenticator
+ * app, since its user could not log in otherwise.
+ */
 const admittedSchema = v.strictObject({ login_code: v.optional(issuedCodeSchema) });
 const userLimit = v.pipe(positive, v.maxValue(999_999_999));
 
-/** `is_drawn`: its user is asked to replace it. Trackers before log rules 7 ignore that. */
+/**
+ * An account's new password. `is_drawn`: the password was generated, so the user is prompted to replace it. Trackers
+ * before log rules 7 ignore that field.
+ */
 const newPasswordSchema = v.strictObject({
   user_id: idSchema,
   password: passwordSchema,
@@ -75,14 +81,14 @@ export const adminApi = {
       metadata_per_user: v.optional(v.nullable(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN)))),
       registration: v.optional(v.nullable(registrationSchema)),
       /**
-       * Files, directories and links over all accounts. Sent only when it is to change, because older trackers refuse
-       * it.
+       * The limit on files, directories and symlinks over all accounts. Sent only to change it, because older trackers
+       * refuse the field.
        */
       entries_total: v.optional(userLimit),
       history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
       second_factor: v.optional(factorPolicySchema),
       audit_days: v.optional(auditDaysSchema),
-      /** Where links lead; '' for nowhere. */
+      /** The base URL of public links; '' removes it. */
       gateway_url: v.optional(v.union([gatewayUrlSchema, v.literal('')])),
       /** With `gateway_url`: the key of that gateway. */
       gateway_key: v.optional(fingerprintSchema),
@@ -103,15 +109,18 @@ export const adminApi = {
       gateway_url: v.optional(gatewayUrlSchema),
     }),
   },
-  /** `groups` owned, `files` shared, and the bytes of their metadata. `last_seen` is in Unix ms; null: never. */
+  /**
+   * Lists the accounts, with the `groups` owned, the `files` shared and the bytes of their metadata. `last_seen` is in
+   * Unix ms; null: never.
+   */
   users: listing({
     users: v.array(
       v.strictObject({
         user_id: idSchema,
         groups: countSchema,
-        /** Since protocol 7: the groups that it is in. */
+        /** The number of groups that the user is in. Since protocol 7. */
         memberships: v.optional(countSchema),
-        /** Since protocol 8: it has an authenticator app. */
+        /** Whether the user has an authenticator app. Since protocol 8. */
         app: v.optional(v.boolean()),
         operator: v.optional(v.boolean()),
         /** Unix ms. */
@@ -136,7 +145,10 @@ export const adminApi = {
     ),
   }),
   add_user: { params: newPasswordSchema, result: admittedSchema },
-  /** Since protocol 8: `successor` gets the groups that the user owns, `dry_run` changes nothing, and the answer has `groups`. */
+  /**
+   * Removes an account. Since protocol 8, `successor` receives the groups that the user owns, `dry_run` changes
+   * nothing, and the result has `groups`.
+   */
   remove_user: {
     params: v.strictObject({
       user_id: idSchema,
@@ -149,7 +161,10 @@ export const adminApi = {
       groups: v.optional(removalPlanSchema.entries.groups),
     }),
   },
-  /** `app`: the account's authenticator app counts for the role. A grant comes with a login code for setting one up. */
+  /**
+   * Grants or revokes the operator role. `app`: the account's authenticator app is valid for the role. A grant returns
+   * a login code for setting up an app.
+   */
   set_operator: {
     params: v.strictObject({ user_id: idSchema, on: v.boolean() }),
     result: v.strictObject({ app: v.boolean(), login_code: v.optional(issuedCodeSchema) }),
@@ -158,7 +173,7 @@ export const adminApi = {
   resume_user: { params: v.strictObject({ user_id: idSchema }), result: admittedSchema },
   reset_password: {
     params: newPasswordSchema,
-    /** Each is absent if there were none. */
+    /** A count of zero is omitted. */
     result: v.strictObject({
       ...admittedSchema.entries,
       ended_invitations: v.optional(countSchema),

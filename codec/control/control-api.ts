@@ -1,6 +1,6 @@
-// The conversation between `mt` and its daemon over the Unix socket. Most methods are named after the command
-// that calls them, but a command may call several, or none. Commands that the daemon only passes on to the trackers are
-// declared in logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
+// The RPC API between `mt` and its daemon over the Unix socket. Most methods are named after the command that calls
+// them, but a command may call several, or none. Commands that the daemon only forwards to the trackers are declared in
+// logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
 import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
@@ -64,7 +64,7 @@ export const downloadRowSchema = v.strictObject({
   destination: v.string(),
   /** The group's newest version, if this download is of an earlier one; otherwise null. */
   newer_version: v.optional(v.nullable(countSchema)),
-  /** Why it is stalled or failed; null while data flows. */
+  /** Why the download is stalled or has failed; null while data flows. */
   reason: v.nullable(v.string()),
   reason_code: v.nullable(v.string()),
   ...causeEntries,
@@ -104,9 +104,9 @@ export const controlApi = {
     v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
   ),
   password_status: read({}, passwordStatusSchema),
-  /** The code contains the invitation's secret. It is returned once and stored nowhere. */
+  /** Creates an invitation. Its code contains the secret, and is returned once and stored nowhere. */
   invite: change(invitationEntries, madeInvitationSchema),
-  /** The account of that name, and another that differs from it only in case. */
+  /** Looks up the account of that name, and another whose name differs only in case. */
   find_user: read(
     { user_id: idSchema },
     v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
@@ -114,8 +114,8 @@ export const controlApi = {
   /** Describes an invitation: its author and group. `is_over`: it admits no new members. */
   open_invitation: read({ code: v.string() }, openedInvitationSchema),
   /**
-   * Without a user, it joins as the logged-in one. Otherwise it creates the account or logs in, and then joins the
-   * invitation's group.
+   * Accepts an invitation. With `user`, it first creates that account or logs in; otherwise it joins as the logged-in
+   * user.
    */
   join: change(
     { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema, ...withOtp })) },
@@ -154,7 +154,7 @@ export const controlApi = {
       /** Whether the daemon is unused, and so can switch to another cluster without loss. Older daemons omit it. */
       can_move: v.optional(v.boolean()),
       tracker: v.strictObject({
-        /** The tracker this daemon talks to now. */
+        /** The tracker that this daemon currently uses. */
         address: v.nullable(v.string()),
         connected: v.boolean(),
         /** Present if `address` is a gateway's, whose tunnel leads to the tracker. */
@@ -164,19 +164,22 @@ export const controlApi = {
         outbox: countSchema,
         error: v.nullable(errorWireSchema),
       }),
-      /** Join requests that wait for this user. Also 0 if no tracker answers, or the daemon is of release 0.1.0. */
+      /**
+       * The number of join requests that wait for this user. Also 0 if no tracker responds, or the daemon is of release
+       * 0.1.0.
+       */
       requests: v.optional(countSchema, 0),
       /**
        * The number of shared files of which no other daemon has a complete copy. Without a tracker it is the last known
        * number, and initially all files.
        */
       only_here: v.optional(countSchema),
-      /** The first ONLY_HERE_NAMED of them. Empty without a tracker. */
+      /** The first ONLY_HERE_NAMED files that `only_here` counts. Empty without a tracker. */
       only_here_files: v.optional(v.array(v.strictObject(fileFields))),
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
-      /** The same two numbers without the files of folders. Daemons up to release 0.3.0 omit it. */
+      /** `shares` and `outdated` without the files of folders. Daemons up to release 0.3.0 omit it. */
       singles: v.optional(v.strictObject({ shares: countSchema, outdated: countSchema })),
       downloads: v.strictObject({
         downloading: countSchema,
@@ -194,7 +197,7 @@ export const controlApi = {
 
   ...methodsOf(userCommands, wait),
 
-  /** The user's own groups come first. `part` filters by a substring of the name. */
+  /** Lists groups, the user's own first. `part` filters by a substring of the name. */
   list_groups: read(
     { part: v.optional(v.string()) },
     v.strictObject({
@@ -233,11 +236,14 @@ export const controlApi = {
       store_problem: v.optional(storeProblemSchema),
       /** Since rules 7. */
       is_team: v.optional(v.boolean()),
-      /** The store no longer has a seat, but its directory of the group may remain. */
+      /** The store is no longer a member, but its directory of the group may remain. */
       was_stored: v.optional(v.literal(true)),
     }),
   ),
-  /** Without a group: of all groups of which the user is the owner or an admin, each row with its group. */
+  /**
+   * Lists join requests. Without `group_id`, it covers all groups that the user owns or administers, and each row names
+   * its group.
+   */
   list_requests: read(
     { group_id: v.optional(idSchema) },
     v.strictObject({
@@ -279,13 +285,13 @@ export const controlApi = {
   ...leavingApi,
   ...peopleControl,
 
-  /** Streams the hashing progress, and answers once the trackers have recorded the file. */
+  /** Shares a file. Streams the hashing progress, and responds once the trackers have recorded the file. */
   upload_file: {
     ...change(
       {
         path: pathSchema,
         group_id: idSchema,
-        /** It becomes the new version of the listed file. */
+        /** Publish it as a new version of the existing file. */
         replace: v.optional(v.boolean()),
         /** Replace whichever version is the newest, even one that this daemon never had. */
         force: v.optional(v.boolean()),
@@ -308,7 +314,10 @@ export const controlApi = {
     ),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
-  /** Streams progress; answers when the file has its final name, or at once with `detach`. Cancelling the call leaves the download running. */
+  /**
+   * Downloads a file, and streams the progress. Responds when the file has its final name, or at once with `detach`.
+   * Cancelling the call leaves the download running.
+   */
   download_file: {
     ...change(
       {
@@ -317,7 +326,7 @@ export const controlApi = {
         destination: pathSchema,
         force: v.boolean(),
         detach: v.boolean(),
-        /** Only from this user's daemons. */
+        /** Fetch only from this user's daemons. */
         peer: v.nullable(idSchema),
         /** An earlier version; null or absent for the newest. */
         version: v.optional(v.nullable(countSchema)),
@@ -338,7 +347,7 @@ export const controlApi = {
     event: downloadRowSchema,
   },
   show_downloads: read({}, v.strictObject({ downloads: v.array(downloadRowSchema) })),
-  /** Which parts of a running download are here, and from whom. */
+  /** Returns which parts of a running download have arrived, and from whom. */
   show_pieces: read(
     fileFields,
     v.strictObject({
@@ -354,11 +363,14 @@ export const controlApi = {
   pause_download: change(fileFields),
   resume_download: change(fileFields),
   cancel_download: change(fileFields),
-  /** `null` leaves a limit as it is. */
+  /** Sets and returns the rate limits. null leaves a limit unchanged. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
   ...proxyApi,
   stop_share: change(fileFields),
-  /** `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of folders. */
+  /**
+   * Lists shares. `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of
+   * folders.
+   */
   show_shares: read(
     { only_here: v.optional(v.boolean()), singles: v.optional(v.boolean()) },
     v.strictObject({ shares: v.array(shareRowSchema) }),
@@ -383,12 +395,12 @@ export const controlApi = {
   ...purgeApi,
   tracker_status: read({}, trackerStatusSchema),
 
-  /** Stops the daemon. There is no answer: the connection closes when the process exits. */
+  /** Stops the daemon. There is no response: the connection closes when the process exits. */
   stop_daemon: change({}),
   /** On Windows: proves that the server knows the key of the named pipe (codec/system/network/pipes.ts). */
   prove_socket: read({ challenge: tokenSchema }, v.strictObject({ proof: v.string() })),
 
-  /** How far each tracker's clock is ahead of this machine's, in ms; wrong by at most `within_ms`. */
+  /** Returns how far each tracker's clock is ahead of this computer's, in ms, accurate to `within_ms`. */
   check_clocks: read(
     {},
     v.strictObject({
@@ -396,16 +408,19 @@ export const controlApi = {
       trackers: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
     }),
   ),
-  /** `unconfined`: null unless a HEIC decoder is installed and cannot be confined. `has_remedy`: this kind of system could confine it. */
+  /**
+   * Checks the HEIC decoder's sandbox. `unconfined` is null unless a decoder is installed and cannot be confined.
+   * `has_remedy`: this kind of system could confine it.
+   */
   check_decoder: read(
     {},
     v.strictObject({
       unconfined: v.nullable(v.strictObject({ program: v.string(), reason: v.string(), has_remedy: v.boolean() })),
     }),
   ),
-  /** null if the trackers have recorded none, or do not answer soon. */
+  /** Returns the gateway's URL; null if the trackers have none recorded, or do not respond in time. */
   gateway_address: read({}, v.strictObject({ url: v.nullable(v.string()) })),
-  /** Whether a tracker, dialling as a peer would, reaches this daemon. */
+  /** Checks whether a tracker, dialling as a peer would, reaches this daemon. */
   check_port: read(
     {},
     v.strictObject({
@@ -415,9 +430,9 @@ export const controlApi = {
       why: v.nullable(v.string()),
       /** The number of registered relays. */
       relays: v.optional(countSchema),
-      /** Whether `mt server` runs that tracker. Trackers before 0.6.0 do not say. */
+      /** Whether `mt server` runs that tracker. Trackers before 0.6.0 omit it. */
       is_server: v.optional(v.boolean()),
-      /** Present if the server offers a tunnel, and its web address answered. */
+      /** Present if the server offers a tunnel, and its URL responded. */
       tunnel: v.optional(v.strictObject({ url: v.string(), problem: v.nullable(v.string()) })),
     }),
   ),

@@ -54,12 +54,15 @@ export function onlyCopyLines({ only_copies, unnamed = 0 }: Pick<LeavingPlan, 'o
   ];
 }
 
-/** One line for each count that is not 0. */
+/** Formats one line for each non-zero count. */
 export function countLines(counts: readonly (readonly [what: string, count: number | undefined])[]): string[] {
   return counts.flatMap(([what, count]) => (count ? `${what}: ${count}` : []));
 }
 
-/** After a reset of the password. @param command resets the second factor. */
+/**
+ * Returns the reminder that a password reset keeps the authenticator app.
+ * @param command the command that resets the second factor.
+ */
 export function appStaysLine(command: string): string {
   return `If the account has an authenticator app, the login needs its code too. If that is lost: ${command}`;
 }

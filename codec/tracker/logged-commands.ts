@@ -1,24 +1,16 @@
-// Commands that go into the trackers' log as the user gave them. Each is declared here, once. From this table come
+// The commands that enter the trackers' log unchanged. Each is declared once, here, and this table generates:
 //
-//   - the tracker's method, with a request id so that a retry is applied once (tracker-rpc.ts, cluster/node/server/commands.ts);
-//   - the payload of the log entry (cluster/state/log/payloads.ts);
-//   - for what people say with `mt`: the daemon's method, and its way through the daemon (control-api.ts, daemon/control/base/commands.ts).
+// - the tracker's method, with a request id so that a retry is applied once (tracker-rpc.ts,
+//   cluster/node/server/commands.ts);
+// - the payload of the log entry (cluster/state/log/payloads.ts);
+// - for commands that users run with `mt`, the daemon's method and its forwarding (control-api.ts,
+//   daemon/control/base/commands.ts).
 //
-// What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
+// Each command's handler has the same name, in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
 
-import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { groupPathSchema } from '../group-path.ts';
-import {
-  addressSchema,
-  countSchema,
-  fileNameSchema,
-  fingerprintSchema,
-  idSchema,
-  isValidFileName,
-  sha256Schema,
-  tokenSchema,
-} from '../ids.ts';
+import { addressSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, isValidFileName, sha256Schema, tokenSchema } from '../ids.ts';
 import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Schema } from '../wire/rpc-types.ts';
@@ -26,25 +18,20 @@ import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
-import {
-  addingEntries,
-  displayNameSchema,
-  furtherGroupsSchema,
-  invitationEffectsSchema,
-  namingEntries,
-} from './people-api.ts';
+import { addingEntries, displayNameSchema, furtherGroupsSchema, invitationEffectsSchema, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
 import { storeCopiesEntries, storedSchema } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
+import * as v from 'valibot';
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
 export const fileFields = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
 const contentFields = { ...fileFields, manifest_hash: sha256Schema };
 
-/** Such as 0.7.0, or 0.8.0-rc.1. */
+/** A release's version, such as 0.7.0 or 0.8.0-rc.1. */
 const releaseSchema = v.pipe(v.string(), v.regex(/^\d[\w.+-]{0,31}$/));
 
 const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
@@ -53,7 +40,7 @@ const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
 const lastGroup = { was_last_group: v.optional(v.boolean()) };
 /** Since rules 7: the person's other groups that the caller manages, where nothing has changed. Absent if there are none. */
 export const stillIn = { still_in: v.optional(v.array(idSchema)) };
-/** `ended_links`: since rules 7, and absent if there were none. */
+/** The result fields of `remove_member`. `ended_links` exists since rules 7, and is absent if there were none. */
 export const removedEntries = {
   ...lastGroup,
   ...stillIn,
@@ -64,7 +51,10 @@ export const removedEntries = {
 /** The empty result. */
 export const nothing = v.strictObject({});
 
-/** `ended_app_passwords`: how many of those that the computer had made; absent if none. */
+/**
+ * The result of retiring a computer. `ended_app_passwords` counts those created on it, and is absent if there were
+ * none.
+ */
 const retiredSchema = v.strictObject({
   suspended_links: suspendedLinksSchema,
   ended_app_passwords: v.optional(countSchema),
@@ -78,7 +68,11 @@ interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends S
   readonly since: number;
 }
 
-/** @param entries its fields. Released ones never change, since old logs are replayed. An optional one may be added with `since`. */
+/**
+ * Declares a logged command.
+ * @param entries its fields. Released fields never change, since old logs are replayed. An optional field may be added
+ * with `since`.
+ */
 function command<const E extends v.ObjectEntries, R extends Schema = typeof nothing>(
   entries: E,
   { result, since: rules = 1 }: { result?: R; since?: number } = {},
@@ -90,11 +84,11 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
 const invitationEntries = {
   invitation_id: invitationIdSchema,
   secret_hash: sha256Schema,
-  /** Null: it creates an account and joins no group. */
+  /** Null if the invitation only grants an account. */
   group_id: v.nullable(idSchema),
   uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
   life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_TTL_MS_MAX)),
-  /** Whoever joins by it is a reader. */
+  /** The invitation grants the reader role. */
   reader: since(3, v.optional(v.literal(true))),
   further_groups: since(RULES_SINCE.displayNames, v.optional(furtherGroupsSchema)),
 };
@@ -110,7 +104,10 @@ export const userCommands = {
     display_name: since(RULES_SINCE.displayNames, v.optional(displayNameSchema)),
     store: since(RULES_SINCE.store, v.optional(v.literal(false))),
   }),
-  /** The owner's choice. Without `force`, it is not turned off while the store has the only copy of a current file. */
+  /**
+   * Sets whether the store keeps the group; for the owner only. Turning it off needs `force` while the store has the
+   * only copy of a current file.
+   */
   store_group: command(
     { ...groupFields, on: v.boolean(), force: v.optional(v.boolean()) },
     { since: RULES_SINCE.store, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
@@ -118,23 +115,28 @@ export const userCommands = {
   join_group: command(groupFields),
   /** Makes an existing account a member at once. */
   add_member: command(addingEntries, { since: RULES_SINCE.displayNames }),
-  /** The user's own, or that of a group that the user manages. */
+  /** Sets the display name of the user, or of a group that the user manages. */
   set_display_name: command(namingEntries, { since: RULES_SINCE.displayNames }),
   accept_request: command(memberFields),
   reject_request: command(memberFields),
   transfer_ownership: command(memberFields),
-  /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
+  /**
+   * Sets whether every member may replace, restore and remove the group's files, or only their publisher and the owner.
+   */
   allow_edits: command({ ...groupFields, everyone: v.boolean() }, { since: 2 }),
   change_role: command({ ...memberFields, role: roleSchema }, { since: 3 }),
-  /** Not a value of `change_role`: an older tracker would pass an unknown role on to the leader, and then halt at its entry. */
+  /**
+   * Makes a member an admin. It is separate from `change_role`, because an older tracker would forward an unknown role
+   * to the leader and then halt at its entry.
+   */
   make_admin: command(memberFields, { since: 4 }),
   remove_file: command(fileFields),
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...fileFields, user_id: idSchema }, { since: 2 }),
   revoke_link: command({ ...groupFields, link_id: linkIdSchema }, { since: 4 }),
-  /** `entry`: the id of what the user saw at the link's path; 0 for the top. */
+  /** Resumes a suspended link. `entry` is the id of what the user saw at its path; 0 for the root. */
   resume_link: command({ ...groupFields, link_id: linkIdSchema, entry: countSchema }, { since: 5 }),
-  /** `life_ms` counts from now, as for a new link. */
+  /** Postpones a link's expiry. `life_ms` counts from now, as for a new link. */
   extend_link: command(
     { ...groupFields, link_id: linkIdSchema, life_ms: newLinkEntries.life_ms },
     { since: 7, result: v.strictObject({ expires_at: countSchema }) },
@@ -169,9 +171,12 @@ const daemonCommands = {
    */
   resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
   logout: command({}),
-  /** Since rules 4 it also retires the computer. */
+  /** Revokes one of the user's sessions. Since rules 4 it also retires the computer. */
   revoke_session: command({ target: tokenSchema }, { result: retiredSchema }),
-  /** With `group_id` null: one of the user's own, from every group. It is also logged out. */
+  /**
+   * Retires a computer from a group. With a null `group_id`, retires one of the user's own from every group, and logs
+   * it out.
+   */
   retire_computer: command(
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
     { since: 4, result: retiredSchema },
@@ -180,9 +185,9 @@ const daemonCommands = {
     { name: v.pipe(v.string(), v.maxLength(64)), version: since(RULES_SINCE.operators, v.optional(releaseSchema)) },
     { since: 4 },
   ),
-  /** The daemon generates the secret, so that no tracker sees it before it is used. */
+  /** Creates an invitation. The daemon generates the secret, so that no tracker sees it before it is used. */
   invite: command(invitationEntries, { since: 2, result: invitedSchema }),
-  /** For the caller's own account. As for an invitation, the daemon generates the secret. */
+  /** Creates a login code for the caller's account. The daemon generates the secret, as for an invitation. */
   create_login_code: command(hashedCodeSchema.entries, {
     since: RULES_SINCE.secondFactor,
     result: v.strictObject({ expires_at: countSchema }),
@@ -191,9 +196,9 @@ const daemonCommands = {
   begin_download: command(contentFields),
   /** Makes this daemon a seeder after a complete download. */
   record_share: command(contentFields),
-  /** Ends a share or a cancelled download. */
+  /** Removes this daemon's share of a file, or its cancelled download. */
   stop_share: command(fileFields),
-  /** Ends the share of one content only, while the file has others. */
+  /** Removes this daemon's share of one content of a file, and keeps its other versions. */
   drop_copy: command(contentFields, { since: 2 }),
   /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
   remove_version: command(contentFields, { since: 2 }),
@@ -205,7 +210,7 @@ const daemonCommands = {
    * is refused. Since rules 5, only daemons that sync or keep the group count.
    */
   give_up_copy: command({ ...contentFields, others: countSchema }, { since: 2 }),
-  /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */
+  /** Removes and then appends ignore rules; for the owner or an admin. An existing pattern moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
   lock: command(
@@ -219,7 +224,9 @@ export const grantedRoleSchema = v.picklist(['reader', 'member', 'admin', 'owner
 const ofUser = { user_id: idSchema };
 const ofOperator = { since: RULES_SINCE.operators };
 
-/** The commands of an operator's session (operator-rpc.ts). `yes`: although a group ends, or files are lost. */
+/**
+ * The commands of an operator's session (operator-rpc.ts). `yes` confirms that a group may be deleted or files lost.
+ */
 const operatorCommands = {
   operator_suspend: command(ofUser, ofOperator),
   operator_forget: command({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }, ofOperator),

@@ -14,11 +14,14 @@ import { storedSchema, storeProblemSchema } from './store-api.ts';
 import * as v from 'valibot';
 
 
-/** `app`: it has an authenticator app that counts. Without one, the role shows only the server's health. */
+/**
+ * The caller's operator status. `app`: it has a trusted authenticator, without which the role shows only the server's
+ * health.
+ */
 export const roleSchema = v.strictObject({
   operator: v.boolean(),
   app: v.boolean(),
-  /** It has no such app, and one that is set up in this session would count. */
+  /** The operator has no trusted authenticator, but one that is set up in this session would be trusted. */
   can_set_up: v.optional(v.literal(true)),
 });
 
@@ -27,7 +30,7 @@ export const personSchema = v.strictObject({
   ...ofDisplayName,
   operator: v.boolean(),
   app: v.boolean(),
-  /** Present for an operator whose app does not count for the role. */
+  /** Present for an operator whose authenticator is not trusted for the role. */
   app_counts: v.optional(v.literal(false)),
   /** Unix ms, like `last_seen`. */
   suspended_at: v.nullable(countSchema),
@@ -64,7 +67,7 @@ export const linkRowSchema = v.strictObject({
 });
 export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
 
-/** A listing's filter by a part of the id or the display name, in any case. */
+/** A listing's case-insensitive substring filter on the id or the display name. */
 export const ofPart = { part: v.optional(v.pipe(v.string(), v.maxLength(256))) };
 
 /** The files that no other computer has. Only the first ones of the caller's own groups are named. */
@@ -97,7 +100,7 @@ export const forgettingPlanSchema = v.strictObject({
 });
 export type ForgettingPlan = v.InferOutput<typeof forgettingPlanSchema>;
 
-/** `still_in`: the person's other groups. */
+/** The preview of a member's removal. `still_in` lists the person's other groups. */
 export const leavingPlanSchema = v.strictObject({
   ...onlyCopies,
   ended_links: countSchema,
@@ -110,11 +113,11 @@ export const removalPlanSchema = v.strictObject({
   groups: v.array(
     v.strictObject({
       group_id: idSchema,
-      /** Null if the owner stays, or the group ends. */
+      /** Null if the owner stays or the group is deleted. */
       new_owner: v.nullable(idSchema),
       ends: v.boolean(),
       ...onlyCopies,
-      /** The leaver's, which pass to the group's owner or end with the group. */
+      /** The removed user's links, which pass to the group's owner or are deleted with the group. */
       links: countSchema,
     }),
   ),
@@ -123,17 +126,17 @@ export const removalPlanSchema = v.strictObject({
 });
 export type RemovalPlan = v.InferOutput<typeof removalPlanSchema>;
 
-/** Each is absent if there were none. */
+/** What a password reset has disabled. Each count is absent if it is 0. */
 export const resetEntries = { ended_invitations: v.optional(countSchema), suspended_links: v.optional(countSchema) };
 
-/** @param request the schema of a request id. */
+/** Returns the schemas of the operator methods. @param request the schema of a request id. */
 export function operatorMethods<R extends v.GenericSchema>(request: R) {
   const session = tokenSchema;
   const ofUser = { session, user_id: idSchema };
   return {
-    /** For every account. */
+    /** Returns the caller's operator status. Any account may call it. */
     operator_role: { params: v.strictObject({ session }), result: roleSchema },
-    /** It needs only the role. `server` is null without `mt server`. */
+    /** Returns the server's health, or null without `mt server`. It needs the role but no authenticator. */
     operator_health: {
       params: v.strictObject({ session }),
       result: v.strictObject({ server: v.nullable(healthSchema) }),
@@ -143,7 +146,7 @@ export function operatorMethods<R extends v.GenericSchema>(request: R) {
     operator_computers: listing({ user_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),
     operator_links: listing({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
 
-    // What a command would do now. Each is refused where its command would be, but needs no code.
+    // The `plan_` methods preview a command. Each is refused where its command would be, but needs no recent code.
     plan_suspension: { params: v.strictObject(ofUser), result: suspensionPlanSchema },
     plan_forgetting: {
       params: v.strictObject({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }),
@@ -152,7 +155,10 @@ export function operatorMethods<R extends v.GenericSchema>(request: R) {
     plan_leaving: { params: v.strictObject({ ...ofUser, group_id: idSchema }), result: leavingPlanSchema },
     plan_removal: { params: v.strictObject({ ...ofUser, successor: v.nullable(idSchema) }), result: removalPlanSchema },
 
-    /** Uses the app's code or a recovery code up. For ten minutes, this session may then give access and destroy. */
+    /**
+     * Step-up authentication: consumes an authenticator or recovery code, so that the session may grant access and
+     * delete for ten minutes.
+     */
     operator_confirm: { params: v.strictObject({ request, session, otp: otpSchema }), result: v.strictObject({}) },
     /** `has_code`: the account needs the login code, which was therefore recorded. */
     operator_reset_password: {

@@ -7,7 +7,9 @@ import { INVITATION_GROUPS_MAX } from '../limits.ts';
 import { DISPLAY_NAME_LENGTH_MAX, type DisplayName, displayNameProblem } from '../text/display-name.ts';
 import { isStoreSchema } from './store-api.ts';
 
-/** So that a page fits a frame: a group's row may have two names of 256 bytes, and an invitation's 16 ids. */
+/**
+ * Rows per page, so that it fits in a frame: a group's row may have two names of 256 bytes, and an invitation's 16 ids.
+ */
 export const GROUP_ROWS_MAX = 500;
 export const INVITATION_ROWS_MAX = 300;
 
@@ -17,23 +19,23 @@ export const displayNameSchema: v.GenericSchema<DisplayName> = v.pipe(
   v.check((name) => displayNameProblem(name) === null, 'a display name'),
 );
 export const ofDisplayName = { display_name: v.nullable(displayNameSchema) };
-/** For the rows of released listings. Absent: there is none. */
+/** A display name in the rows of released listings, absent if none is set. */
 export const optionalName = v.optional(displayNameSchema);
 
-/** What has a display name. */
+/** The subject of a display name: a user, a group or the server. */
 export const namedSchema = v.variant('kind', [
   v.strictObject({ kind: v.picklist(['user', 'group']), id: idSchema }),
   v.strictObject({ kind: v.literal('server') }),
 ]);
 export type Named = v.InferOutput<typeof namedSchema>;
 
-/** With null, the name is removed. */
+/** The fields for setting a display name. Null removes it. */
 export const namingEntries = { of: namedSchema, ...ofDisplayName };
 
 export const addedRoleSchema = v.picklist(['reader', 'member', 'admin']);
 export const addingEntries = { group_id: idSchema, user_id: idSchema, role: addedRoleSchema };
 
-/** Who made the user a member without asking, and when in Unix ms. `user_id` is null for an operator with the cluster key. */
+/** Who added the user to a group directly, and when in Unix ms. `user_id` is null for the cluster admin. */
 export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...ofDisplayName, at: countSchema });
 export type Addition = v.InferOutput<typeof additionSchema>;
 
@@ -45,7 +47,7 @@ export const ownGroupSchema = v.strictObject({
   ...ofDisplayName,
   /** Null: the user created the group, or joined it. */
   added: v.nullable(additionSchema),
-  /** Whether a computer may make a folder of it without asking the user. */
+  /** Whether a computer may create the group's folder without the user's confirmation. */
   arrives_unasked: v.boolean(),
 });
 export type OwnGroup = v.InferOutput<typeof ownGroupSchema>;
@@ -65,7 +67,7 @@ export const openedInvitationSchema = v.strictObject({
   is_over: v.boolean(),
   /** It is a login code, and `user_id` is its account. */
   is_login_code: v.optional(v.boolean()),
-  /** Its author's. */
+  /** The display name of the invitation's author. */
   display_name: optionalName,
   /** Those of its groups that have a name. */
   group_names: v.optional(v.array(v.strictObject({ group_id: idSchema, display_name: displayNameSchema }))),

@@ -1,11 +1,11 @@
-// The shapes that concern the server's store: a daemon that keeps every team group, under an account that is no person.
+// The schemas for the server's store: a daemon that keeps every team group, under a service account.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
 
 /**
- * Of a team group. `on`: the store has a seat in it, and a computer. `off`: its owner has declined. `waiting`: there is no store, or the
- * group has not been admitted.
+ * Whether the store keeps a team group. `on`: the store is in the group and logged in. `off`: the owner has opted out.
+ * `waiting`: there is no store, or the group has not been admitted.
  */
 export const storedSchema = v.picklist(['on', 'off', 'waiting']);
 export type Stored = v.InferOutput<typeof storedSchema>;

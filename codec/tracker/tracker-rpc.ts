@@ -1,6 +1,7 @@
-// The conversation between a daemon and any tracker: every method, its parameters and its result. Logged commands carry a request id, so
-// that a repeated one is applied only once; most are declared in logged-commands.ts. A read sees everything that was acknowledged before
-// it. The TLS key says which daemon is calling, and `session` says which user is logged in there.
+// The RPC API between a daemon and any tracker: every method, its parameters and its result. Logged commands carry a
+// request id, so that a retry is applied only once; most are declared in logged-commands.ts. A read sees everything
+// that was acknowledged before it. The TLS key identifies the calling daemon, and `session` the user who is logged in
+// there.
 
 import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
@@ -96,7 +97,7 @@ export const trackerStatusSchema = v.strictObject({
 });
 export type TrackerStatus = v.InferOutput<typeof trackerStatusSchema>;
 
-/** The result of dialling a daemon: it answered, nobody did, another key did, or the tracker did not try. */
+/** The result of dialling a daemon: it responded, nothing did, another key did, or the tracker did not try. */
 export const dialVerdictSchema = v.picklist(['reachable', 'unreachable', 'somebody_else', 'not_tried']);
 export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
 
@@ -104,7 +105,7 @@ const standing = v.picklist(['owner', 'member', 'requested', 'none']);
 const admin = v.optional(v.boolean());
 const piecesOfFile = { ...fileFields, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
 
-/** The secret itself: the tracker hashes it and keeps nothing else. */
+/** An invitation's id and plain secret. The tracker keeps only the secret's hash. */
 const ofInvitation = { invitation_id: invitationIdSchema, secret: secretSchema };
 /** See codec/content/manifest.ts; it carries the size, all hashes and the piece size. */
 const manifestSchema = v.pipe(
@@ -117,7 +118,7 @@ const ofSession = { request: requestIdSchema, session: tokenSchema };
 /** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
 export const removalsHoldSchema = v.optional(v.boolean());
 
-/** `is_drawn`: an operator's command has drawn the password, and its user has not replaced it yet. */
+/** `is_drawn`: an administrator's command generated the password, and its user has not replaced it yet. */
 export const passwordStatusSchema = v.strictObject({ is_drawn: v.boolean() });
 
 const locatedSchema = v.strictObject({
@@ -125,7 +126,7 @@ const locatedSchema = v.strictObject({
   peers: v.array(peerSchema),
   ticket: v.instance(Uint8Array),
   ticket_expires_at: countSchema,
-  /** Log index that this answer reflects. */
+  /** The log index that this response reflects. */
   index: countSchema,
 });
 
@@ -159,7 +160,7 @@ export const trackerApi = {
     }),
     result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...ofGroups }),
   },
-  /** The same for a daemon that is logged in. */
+  /** Accepts an invitation for a daemon that is already logged in. */
   accept_invitation: {
     params: v.strictObject({ ...ofSession, ...ofInvitation }),
     result: v.strictObject(ofGroups),
@@ -176,7 +177,10 @@ export const trackerApi = {
     params: v.strictObject(ofInvitation),
     result: openedInvitationSchema,
   },
-  /** The account of that name, and another that differs from it only in case. Needs no session, and tells little more than `create_user`. */
+  /**
+   * Returns the account of this name, and another that differs only in case. It needs no session, and reveals little
+   * more than `create_user`.
+   */
   find_user: {
     params: v.strictObject({ user_id: idSchema }),
     result: v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
@@ -186,7 +190,10 @@ export const trackerApi = {
       ...ofSession,
       old_password: passwordSchema,
       new_password: passwordSchema,
-      /** For a browser of a protected account, whose session ends: the code with which it logs in again. */
+      /**
+       * The login code with which a browser logs in again if the account needs a second factor, since its session is
+       * revoked.
+       */
       login_code: v.optional(hashedCodeSchema),
     }),
     result: v.strictObject({ ended_app_passwords: v.optional(countSchema) }),
@@ -273,14 +280,14 @@ export const trackerApi = {
     store_problem: v.optional(storeProblemSchema),
     /** Since rules 7. */
     is_team: v.optional(v.boolean()),
-    /** The store no longer has a seat, but its directory of the group may remain. */
+    /** The store has left the group, but its directory for the group may remain. */
     was_stored: v.optional(v.literal(true)),
   }),
   list_locks: listing(groupFields, { locks: v.array(lockRowSchema) }),
   list_requests: listing(groupFields, {
     requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema, display_name: optionalName })),
   }),
-  /** Over all groups of which the user is the owner or an admin. */
+  /** Lists the join requests to all groups of which the user is the owner or an admin. */
   list_own_requests: listing(
     {},
     {
@@ -289,7 +296,7 @@ export const trackerApi = {
       ),
     },
   ),
-  /** The invitations that are still valid: the user's own, or all into one group. */
+  /** Lists the valid invitations: the user's own, or all to one group. */
   list_invitations: listing(
     { group_id: v.nullable(idSchema) },
     { invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema },
@@ -315,7 +322,10 @@ export const trackerApi = {
     },
   ),
 
-  /** Everything that a download needs except the manifest: up to PEERS_REPORTED_MAX sources, and a ticket for them. */
+  /**
+   * Returns everything that a download needs except the manifest: up to PEERS_REPORTED_MAX sources, and a ticket for
+   * them.
+   */
   locate_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     result: locatedSchema,
@@ -327,8 +337,8 @@ export const trackerApi = {
   },
 
   /**
-   * For a seeder that may have missed events: whether each ticket bearer, in order, is still logged in on that daemon
-   * and a member of that group. For groups that the caller is not a member of, the answer is `left`.
+   * Reports whether each ticket bearer, in order, is still logged in on that daemon and a member of that group. It is
+   * for a seeder that may have missed events. The result is `left` for groups of which the caller is not a member.
    */
   check_holders: {
     params: v.strictObject({
@@ -341,7 +351,7 @@ export const trackerApi = {
     result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
   },
   /**
-   * Reports a source that this daemon banned for a file. It is only written to the tracker's log for operators, so a
+   * Reports a source that this daemon banned for a file. The tracker only writes a warning for its administrator, so a
    * false report harms nobody. Only members of the group may report, and duplicates are ignored.
    */
   report_peer: {
@@ -357,9 +367,9 @@ export const trackerApi = {
   },
 
   /**
-   * Connection reversal: asks a seeder, through the trackers, to dial the caller, since either may be behind NAT. It
-   * works only between members of the group and only to the address at which the trackers see the caller, and it does
-   * not reveal who is reachable.
+   * Connection reversal: requests, through the trackers, that a seeder dial the caller, since either may be behind NAT.
+   * It works only between members of the group and only to the address at which the trackers see the caller, and it
+   * does not reveal who is reachable.
    */
   call_peer: {
     params: v.strictObject({
@@ -399,7 +409,7 @@ export const trackerApi = {
        * `reach`.
        */
       seen: v.optional(ipAddressSchema),
-      /** The tunnel's web address, or null if it is off. Only the tracker of `mt server` says. */
+      /** The tunnel's URL, or null if it is off. Only the tracker of `mt server` sends it. */
       tunnel: v.optional(v.nullable(v.pipe(v.string(), v.maxLength(2 * HOST_LENGTH_MAX)))),
       /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
       superseded: v.optional(v.literal(true)),
@@ -415,11 +425,14 @@ export const trackerApi = {
 
   tracker_status: { params: nothing, result: trackerStatusSchema },
 
-  /** The clocks of this tracker and of those that it reaches, for a daemon that doubts its own. Needs no quorum. */
+  /**
+   * Returns the clocks of this tracker and of those that it reaches, so that a daemon can check its own. Needs no
+   * quorum.
+   */
   read_clocks: {
     params: nothing,
     result: v.strictObject({
-      /** Unix ms when the answer was sent. */
+      /** When the response was sent, in Unix ms. */
       now: countSchema,
       /** How far the clock of another tracker is ahead of this one's, in ms. */
       others: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
@@ -427,7 +440,7 @@ export const trackerApi = {
   },
   /**
    * Dials the address that the caller's session announces, as a peer would. It cannot serve as a port scanner: it dials
-   * only the caller's own host, at a limited rate, and reports only whether the caller's key answered.
+   * only the caller's own host, at a limited rate, and reports only whether the caller's key responded.
    */
   dial_back: {
     params: v.strictObject({

@@ -1,8 +1,9 @@
-// The conversation between a synced folder and the trackers (log rules 3): batched commits, the change feed, and the queries that a folder
+// The tracker API for a synced folder (log rules 3): batched commits, the change feed, and the queries that a folder
 // needs. Part of tracker-rpc.ts.
 //
-// A revision is the log index of a change. It is comparable only within one epoch, which is the cluster's id: a recovery from a backup
-// starts a new epoch. Since rules 4 a cursor also tells a log from an earlier copy of itself, which has the same epoch.
+// A revision is the log index of a change. It is comparable only within one epoch, which is the cluster's id: a
+// recovery from a backup starts a new epoch. Since rules 4, a cursor also distinguishes a log from an earlier copy of
+// itself, which has the same epoch.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
@@ -13,11 +14,11 @@ import { since } from './since.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
 export const BATCH_ITEMS_MAX = 1_000;
-/** A daemon ends a commit after this many steps. A tracker answers nobody while it applies one, for about 0.1 ms a step. */
+/** The steps that a daemon puts in one commit. Applying it blocks a tracker for about 0.1 ms per step. */
 export const COMMIT_STEPS_USUAL = 250;
 /** The sum of `stepBytes` over a commit. One step always fits, and the rest of a request stays below the RPC limit. */
 export const COMMIT_BYTES_MAX = 384 * 1024;
-/** The daemons that one eviction commit may name, and that one answer of `locate_holders` lists. */
+/** The most daemons that one eviction commit names, and that one `locate_holders` response lists. */
 export const CONFIRMERS_MAX = 32;
 export const IGNORE_RULES_MAX = 1_000;
 export const IGNORE_RULE_LENGTH_MAX = 256;
@@ -32,19 +33,24 @@ const manifestSchema = v.pipe(
 const at = { path: groupPathSchema, expect: countSchema };
 /** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
 const into = { parent: since(4, v.optional(countSchema)) };
-/** Unix ms. It may be negative since rules 4, and a daemon before protocol 5 is told 0 instead. */
+/**
+ * A modification time in Unix ms. It may be negative since rules 4, for which a daemon before protocol 5 receives 0.
+ */
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
 const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
-/** `hash` is the bundle's own for a file that was deleted before it was hashed, and null for a directory. */
+/**
+ * A former member of a bundle. `hash` is the bundle's own for a file deleted before it was hashed, and null for a
+ * directory.
+ */
 const formerMemberSchema = v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) });
 export type FormerMember = v.InferOutput<typeof formerMemberSchema>;
 
-/** `entries` counts the files too, and `pieces` is the sum over those. */
+/** The totals of a directory's contents. `entries` includes the files, and `pieces` is the sum over them. */
 const contentsSchema = v.strictObject({ entries: countSchema, files: countSchema, pieces: countSchema });
 export type DirectoryContents = v.InferOutput<typeof contentsSchema>;
 
-/** Every step that creates an entry also creates its missing parent directories. */
+/** One step of a commit. Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
   /** A new file or the next version of one. It may replace a symlink. */
   v.strictObject({
@@ -53,32 +59,41 @@ export const stepSchema = v.variant('op', [
     ...into,
     manifest: manifestSchema,
     ...attributes,
-    /** Of a file that the group had lost. While that user is a member, a new entry is theirs again. */
+    /** The former publisher of a file that the group had lost. If still a member, that user gets the new entry. */
     publisher: since(RULES_SINCE.stepPublisher, v.optional(idSchema)),
     /** The content that this one is an edit of, if the group had lost it. It joins the path's past (`check_past`). */
     former: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
-    /** For a new entry: the content that the file last had in the group. If that content is marked as lost at this path, the mark ends. */
+    /**
+     * For a new entry: the content that the file last had in the group. If that is flagged as lost at this path, the
+     * flag is cleared.
+     */
     edited: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
     /** The content is no edit of the current version. It takes that version's place because no computer is known to have it. */
     fallback: since(RULES_SINCE.stepPublisher, v.optional(v.literal(true))),
   }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
-  /** Succeeds if the directory exists already. It may replace a file, a symlink or a bundle, which counts as an edit of that entry. */
+  /**
+   * Creates a directory, and succeeds if it exists. It may replace a file, a symlink or a bundle, which counts as an
+   * edit of that entry.
+   */
   v.strictObject({
     op: v.literal('mkdir'),
     ...at,
     ...into,
     /** The deleted and edited members of the bundle that this directory succeeds. They join the pasts of their paths, which must be below it. */
     former: since(RULES_SINCE.stepPublisher, v.optional(batchOf(formerMemberSchema))),
-    /** What later steps will put into a directory that succeeds a bundle. The step is refused unless the limits leave room for all of it. */
+    /**
+     * What later steps will put into a directory that succeeds a bundle. The step is refused unless all of it fits in
+     * the quotas.
+     */
     contents: since(RULES_SINCE.stepPublisher, v.optional(contentsSchema)),
   }),
-  /** It may replace a symlink or a file. */
+  /** Creates a symlink, which may replace a symlink or a file. */
   v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
   /** Moves an entry with its versions, and a directory with its descendants. Nothing may exist at `to`. */
   v.strictObject({ op: v.literal('move'), ...at, ...into, to: groupPathSchema }),
-  /** A directory must be empty. */
+  /** Removes an entry. A directory must be empty. */
   v.strictObject({
     op: v.literal('remove'),
     ...at,
@@ -88,7 +103,10 @@ export const stepSchema = v.variant('op', [
 ]);
 export type CommitStep = v.InferOutput<typeof stepSchema>;
 
-/** The steps for trackers that do not know `publisher`, `former`, `edited`, `fallback` and `contents`. */
+/**
+ * Strips the step fields that trackers before rules 5 do not know: `publisher`, `former`, `edited`, `fallback` and
+ * `contents`.
+ */
 export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
   return steps.map((step) => {
     const filled = { publisher: null, former: null, edited: null, fallback: null, contents: null, ...step };
@@ -97,7 +115,7 @@ export function stepsBeforeRules5(steps: readonly CommitStep[]): CommitStep[] {
   });
 }
 
-/** An upper bound of a step's encoded size. */
+/** Returns an upper bound of a step's encoded size. */
 export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
   const bytes = 112 + 3 * (step.path.length + second.length);
@@ -108,18 +126,18 @@ export function stepBytes(step: CommitStep): number {
   return bytes + step.manifest.length + origin;
 }
 
-/** An upper bound of what a member adds to a step's encoded size. */
+/** Returns an upper bound of what a bundle's former member adds to a step's encoded size. */
 export function formerBytes({ path }: FormerMember): number {
   return 64 + 3 * path.length;
 }
 
-/** `off`: the folder was ended with unsync, unkeep or unwatch, and only seeds. */
+/** A folder's sync direction. `off`: it was stopped with unsync, unkeep or unwatch, and only seeds. */
 export const folderModeSchema = v.picklist(['two-way', 'send', 'receive', 'off']);
 export type FolderMode = v.InferOutput<typeof folderModeSchema>;
 
 /**
- * What a folder says about itself. `unpublished`: a change of one of the group's files cannot be published. `attention`: any other problem
- * that needs a person. `missing`: its directory or marker is gone.
+ * A folder's self-reported state. `unpublished`: a change to one of the group's files cannot be published. `attention`:
+ * any other problem that needs a person. `missing`: its directory or marker is gone.
  */
 export const folderStateSchema = v.picklist([
   'up_to_date',
@@ -143,8 +161,8 @@ export const folderReportSchema = v.strictObject({
   /** The computer's name, for people. */
   name: v.pipe(v.string(), v.maxLength(64)),
   /**
-   * A commit replaces the record's token `previous` with `next`. So a folder learns whether an unanswered commit was applied, and notices
-   * another copy of itself.
+   * A commit replaces the record's token `previous` with `next`. So a folder learns whether a commit without a response
+   * was applied, and detects another copy of itself.
    */
   previous: countSchema,
   next: countSchema,
@@ -173,7 +191,10 @@ export const commitEntries = {
   steps: batchOf(stepSchema),
   /** Contents that this daemon can serve, under whatever name and as whatever version. A `put` implies its own. */
   hold: batchOf(sha256Schema),
-  /** Contents that this daemon no longer has. No entry ends because of that, but an earlier version may replace one that nobody has. */
+  /**
+   * Contents that this daemon no longer has. That removes no entry, but an earlier version may replace one without a
+   * copy.
+   */
   release: batchOf(sha256Schema),
   /**
    * The reason for `release` is not that the files are gone: a user's change has taken their place, and is ignored, held or still being
@@ -183,8 +204,9 @@ export const commitEntries = {
   /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
   evict: batchOf(evictionSchema),
   /**
-   * With it, only the daemons that an eviction names count. Each must still hold the content, and must have evicted nothing
-   * on proof after the log index `asked_at`, so that two daemons never act on each other's word.
+   * With a proof, only the daemons that an eviction names count. Each must still hold the content, and must have
+   * evicted nothing on proof after the log index `asked_at`, so that two daemons never evict on each other's
+   * confirmation.
    */
   proof: since(
     4,
@@ -198,14 +220,17 @@ export const commitEntries = {
   /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
   cursor: since(4, v.optional(cursorSchema)),
   /**
-   * The ids of entries whose names other files or directories have taken on the disk. Links on and below them that show later content or
-   * take uploads end.
+   * The ids of entries whose names other files or directories have taken on disk. This disables the links at and below
+   * them that show later content or take uploads.
    */
   replaced: since(5, v.optional(batchOf(countSchema))),
 };
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
 
-/** `stale`: the tree is not as the step expects. `unmovable`: publish the move as a creation and a removal. */
+/**
+ * A refused step. `stale`: the tree is not as the step expects. `unmovable`: publish the move as a creation and a
+ * removal.
+ */
 export const refusalSchema = v.strictObject({
   step: countSchema,
   reason: v.picklist(['stale', 'forbidden', 'locked', 'limit', 'unmovable']),
@@ -314,8 +339,8 @@ const groupFields = { session: tokenSchema, group_id: idSchema };
 
 export const treeReads = {
   /**
-   * Paths that changed after the revision `since`, in the order of their changes. Pass `next` as `after` until it is null; then the reader
-   * has the tree at `revision`. A path that changes between two pages comes again.
+   * Lists the paths that changed after the revision `since`, in order of change. Pass `next` as `after` until it is
+   * null; the reader then has the tree at `revision`. A path that changes between two pages is listed again.
    */
   changes: {
     params: v.strictObject({
@@ -343,15 +368,19 @@ export const treeReads = {
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
       /**
-       * Only with `whole_move`, and on a page that is the first and the last. Before `changes` apply, every entry below `from` moves below
-       * `to`, and gets at least this revision. A reader that has entries below `to` asks again without `whole_move`.
+       * A directory move, sent only with `whole_move` and in a single-page result. Before `changes` apply, every entry
+       * below `from` moves below `to`, and gets at least this revision. A reader with entries below `to` retries
+       * without `whole_move`.
        */
       move: v.optional(directoryMoveSchema),
       changes: v.array(changeSchema),
       next: v.nullable(v.string()),
     }),
   },
-  /** Whether each path once had that content, before an edit, a move or a removal. `hash` null: a directory or symlink there was removed or moved. */
+  /**
+   * Reports whether each path had that content before an edit, a move or a removal. A null `hash` means a directory or
+   * symlink.
+   */
   check_past: {
     params: v.strictObject({
       ...groupFields,
@@ -361,19 +390,28 @@ export const treeReads = {
           hash: v.nullable(sha256Schema),
           /** A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past. Since protocol 5. */
           listed_at: v.optional(countSchema),
-          /** In that log, the revision at which the asker's version began. No earlier version makes it past. Since protocol 6. */
+          /**
+           * In that log, the revision at which the caller's version began. No earlier version makes it past. Since
+           * protocol 6.
+           */
           began: v.optional(countSchema),
         }),
       ),
     }),
     result: v.strictObject({ past: v.array(v.boolean()) }),
   },
-  /** What `check_past` answers from, for a daemon that must not name its files yet. Pass `next` as `after` until it is null. */
+  /**
+   * Lists the data behind `check_past`, for a daemon that must not name its files yet. Pass `next` as `after` until it
+   * is null.
+   */
   list_past: {
     params: v.strictObject({ ...groupFields, after: v.nullable(pastPositionSchema) }),
     result: pastPageSchema,
   },
-  /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
+  /**
+   * Returns each content's status. `retired_at` is 0 if it is unknown, null if it is a current version, and otherwise
+   * when it was last replaced or removed (Unix ms).
+   */
   check_contents: {
     params: v.strictObject({ ...groupFields, hashes: batchOf(sha256Schema) }),
     result: v.strictObject({
@@ -386,7 +424,10 @@ export const treeReads = {
       pinned: v.array(v.boolean()),
     }),
   },
-  /** The report and token of the last commit of one of the caller's folders; null if only a commit can tell. Since protocol 6. */
+  /**
+   * Returns the report and token of the last commit of one of the caller's folders, or null if it must commit again.
+   * Since protocol 6.
+   */
   check_folder: {
     params: v.strictObject({ ...groupFields, id: tokenSchema }),
     result: v.strictObject({
@@ -395,7 +436,7 @@ export const treeReads = {
       ),
     }),
   },
-  /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */
+  /** Lists the computers that sync or keep the group. `applied` is null for a daemon of an older release. */
   list_devices: {
     params: v.strictObject(groupFields),
     result: v.strictObject({
@@ -417,8 +458,8 @@ export const treeReads = {
     }),
   },
   /**
-   * Notifies of changes in a group, at once and then at most 20 times a second. `sources`: a member's daemon came online, or the holders
-   * of some content or a folder record changed. A large group hears of that less often.
+   * Notifies of changes in a group, at once and then at most 20 times a second. `sources`: a member's daemon came
+   * online, or a content's holders or a folder record changed. A large group is notified of that less often.
    */
   watch_tree: {
     params: v.strictObject(groupFields),

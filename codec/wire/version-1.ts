@@ -1,7 +1,9 @@
-// Compatibility with release 0.1.0, which speaks protocol version 1 and rejects answers with unknown fields. Fields
-// that were added later are stripped from its answers.
+// Compatibility with release 0.1.0, which uses protocol version 1 and rejects responses with unknown fields. Fields
+// that were added later are stripped from the responses that it receives.
 
-/** By method: fields that later releases added to its answers, at any depth. A new field of an old method belongs here. */
+/**
+ * The response fields that later releases added, by method, at any depth. A new field of an old method belongs here.
+ */
 const ADDED: Readonly<Record<string, readonly string[]>> = {
   create_user: ['similar'],
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
@@ -18,7 +20,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   status: ['outdated', 'only_here', 'only_here_files', 'cause', 'args', 'command'],
 };
 
-/** Strips the later fields from an answer or event of this method. */
+/** Strips the later fields from a response or event of this method. */
 export function forVersion1(method: string, answer: unknown): unknown {
   const added = Object.hasOwn(ADDED, method) ? ADDED[method]! : [];
   return added.length === 0 ? answer : without(answer, added);

@@ -1,4 +1,4 @@
-// The line that says whether the server stores a team group, and the owner's switch.
+// The line that shows whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
 import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { Stored } from '../../../codec/tracker/store-api.ts';

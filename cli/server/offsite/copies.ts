@@ -3,12 +3,12 @@
 
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { storedSchema } from '../../../codec/tracker/store-api.ts';
 import type { Restic } from './restic.ts';
+import * as v from 'valibot';
 
 export const BACKUP_FILE = 'server.backup';
 const DOCUMENT_FILE = 'copy.json';
@@ -18,7 +18,7 @@ export const MARKER_PREFIX = '.folder-';
 const HOST_PREFIX = 'mt-server-';
 const SHORT_ID_LENGTH = 8;
 
-/** restic 0.14 reports only the start of a new snapshot's id. */
+/** A snapshot's id or its prefix. restic 0.14 reports only the prefix of a new snapshot's id. */
 const snapshotIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{8,64}$/));
 const snapshotsSchema = v.nullable(
   v.array(
@@ -31,11 +31,11 @@ const folderSchema = v.object({
   local_rules: v.array(v.string()),
   /** The outermost paths that the folder ignores although the group has them, and the size of their files. */
   ignored: v.optional(v.object({ paths: v.array(v.string()), bytes: countSchema })),
-  /** Of everything in the snapshot, the archive included. */
+  /** The size of everything in the snapshot, the archive included. */
   bytes: countSchema,
 });
 const documentSchema = v.object({
-  /** 2 if it has folders of the store, which release 0.6.0 would leave out. */
+  /** The format: 2 if the copy has folders of the store, which release 0.6.0 would omit. */
   format: v.picklist([1, 2]),
   at: countSchema,
   complete: v.boolean(),
@@ -51,7 +51,7 @@ const documentSchema = v.object({
       lost: countSchema,
       reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
       stored: v.optional(storedSchema),
-      /** Of the member's daemon on the server. The counts above are those of the more complete folder. */
+      /** The folder of the member's daemon on the server. The counts above are those of the more complete folder. */
       folder: v.nullable(folderSchema),
       store_folder: v.optional(folderSchema),
     }),
@@ -63,16 +63,19 @@ export type CopiedFolder = v.InferOutput<typeof folderSchema>;
 
 export interface Snapshot {
   readonly id: string;
-  /** The `seriesOf` the server that made it. A restored server has a new one. */
+  /** The series (`seriesOf`) of the server that made the snapshot. A restored server has a new series. */
   readonly series: string;
 }
 
 export interface Copy extends Snapshot {
   /** The start of the cluster key's fingerprint, which a restored server shares with the lost one. */
   readonly key: string;
-  /** Greater than that of every earlier copy in the repository. It orders the copies, since a clock may have been wrong. */
+  /**
+   * A number greater than that of every earlier copy in the repository. It orders the copies, because a clock may have
+   * been wrong.
+   */
   readonly sequence: number;
-  /** Unix ms of its backup. */
+  /** The time of the copy's backup, in Unix ms. */
   readonly at: number;
   readonly complete: boolean;
   readonly files: number;
@@ -97,7 +100,10 @@ export function shortId({ id }: Pick<Snapshot, 'id'>): string {
   return id.slice(0, SHORT_ID_LENGTH);
 }
 
-/** Snapshots that `mt offsite` did not make are left out. @throws MtError */
+/**
+ * Lists the repository's copies and folder snapshots. Snapshots that `mt offsite` did not make are omitted.
+ * @throws MtError
+ */
 export async function readCatalog(restic: Restic): Promise<Catalog> {
   let listed: unknown;
   const onLine = (line: string): void => {
@@ -116,7 +122,7 @@ export async function readCatalog(restic: Restic): Promise<Catalog> {
   };
 }
 
-/** @throws MtError */
+/** Makes a restic snapshot of one folder. @throws MtError */
 export function storeFolder(
   restic: Restic,
   series: string,
@@ -126,7 +132,7 @@ export function storeFolder(
   return backUp(restic, series, words, { cwd: folder.path, mayBePartial: true });
 }
 
-/** Only this makes a copy exist. @param directory has BACKUP_FILE. @throws MtError */
+/** Commits a copy by writing its final snapshot. @param directory contains BACKUP_FILE. @throws MtError */
 export async function storeCopy(
   restic: Restic,
   { series, key, sequence }: Pick<Copy, 'series' | 'key' | 'sequence'>,
@@ -150,7 +156,7 @@ export async function storeCopy(
   return copyOf(await backUp(restic, series, words, { cwd: directory }), tags);
 }
 
-/** Also writes BACKUP_FILE into the directory. @throws MtError */
+/** Fetches and validates a copy's copy.json. It also writes BACKUP_FILE into the directory. @throws MtError */
 export async function fetchDocument(restic: Restic, copy: Copy, directory: string): Promise<CopyDocument> {
   // As root, restic fails to set the owner on exFAT and NFS. Both files are checked when they are read.
   await restic.run(['restore', copy.id, `--target=${directory}`, '--verify', '--no-lock'], { mayBePartial: true });
@@ -166,7 +172,7 @@ export async function fetchDocument(restic: Restic, copy: Copy, directory: strin
   );
 }
 
-/** @param id or its start. Without it, the newest. @throws MtError PATH_NOT_FOUND */
+/** Selects a copy. @param id the copy's id or its prefix; absent for the newest. @throws MtError PATH_NOT_FOUND */
 export function chooseCopy({ copies }: Catalog, id?: string): Copy {
   const start = id?.trim().toLowerCase();
   const found = start === undefined ? copies.slice(0, 1) : copies.filter((copy) => start && copy.id.startsWith(start));

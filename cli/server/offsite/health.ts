@@ -1,4 +1,5 @@
-// The off-site copies in the server's status. Operators read it from anywhere, so it has no error's message: those name the repository.
+// The off-site part of the server's status. Operators read it remotely, so it omits error messages, which name the
+// repository.
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { DAY_MS } from '../../../codec/time.ts';
@@ -26,7 +27,7 @@ const NOT_RESUMED: ServerWarning = {
 
 export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
   const status = orNull(offsiteStatus);
-  // DAMAGED_FILE says why.
+  // The DAMAGED_FILE warning gives the reason.
   if (status === null) return { offsite: { state: 'failed', last_complete_at: null }, warnings: [] };
   const { state, last_at, last_complete_at, damaged, groups, problem } = status;
   const offsite = { state, last_complete_at };

@@ -12,14 +12,17 @@ import { mtArguments } from '../run-mt.ts';
 import { BACKUP_FILE } from './copies.ts';
 import { forEachLine } from './lines.ts';
 
-/** Nothing is ever committed. `path` is null unless the entry is current, and `line` is the entry as JSON. */
+/**
+ * The scratch schema. Nothing is ever committed. `path` is null unless the entry is current, and `line` is the entry as
+ * JSON.
+ */
 const SCHEMA = `PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF; BEGIN;
   CREATE TABLE entries (group_id TEXT, path TEXT, hash TEXT, line TEXT);
   CREATE INDEX by_path ON entries (group_id, path)`;
 
 export class Inventory implements Disposable {
   readonly groups: InventoryGroup[] = [];
-  /** Callers may add tables. */
+  /** The scratch database, to which callers may add tables. */
   readonly db: DatabaseSync;
   readonly #directory: string;
   readonly #byPath: StatementSync;
@@ -35,7 +38,7 @@ export class Inventory implements Disposable {
     this.#byPath = this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND path = ?');
   }
 
-  /** @throws MtError */
+  /** Loads the entries from the output of `mt trackerd inventory`. @throws MtError */
   async load(signal: AbortSignal, { verify = false } = {}): Promise<void> {
     const words = [
       'trackerd',
@@ -65,7 +68,7 @@ export class Inventory implements Disposable {
     if ((await closed) !== 0) throw endedEarly();
   }
 
-  /** The group's current entries, by path. */
+  /** Yields the group's current entries, ordered by path. */
   *entriesOf(groupId: string): Generator<InventoryEntry> {
     const select = this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND path NOT NULL ORDER BY path');
     for (const row of select.iterate(groupId)) yield entryOf(row)!;
@@ -75,7 +78,7 @@ export class Inventory implements Disposable {
     return entryOf(this.#byPath.get(groupId, path));
   }
 
-  /** Any version with this content. */
+  /** Returns any version with this content. */
   withHash(groupId: string, hash: string): InventoryEntry | undefined {
     if (!this.#byHash) this.db.exec('CREATE INDEX by_hash ON entries (group_id, hash)');
     this.#byHash ??= this.db.prepare('SELECT line FROM entries WHERE group_id = ? AND hash = ?');
@@ -87,7 +90,9 @@ export class Inventory implements Disposable {
   }
 }
 
-/** Directories and symlinks are restored from the backup alone. */
+/**
+ * Reports whether restoring the entry needs file content. Directories and symlinks are restored from the backup alone.
+ */
 export function needsContent({ kind }: InventoryEntry): boolean {
   return kind === 'file' || kind === 'bundle';
 }

@@ -47,20 +47,20 @@ interface Job extends RunRequest {
 
 interface Folder extends FolderRoot {
   readonly isStore: boolean;
-  /** Whatever is at its path belongs to another group. */
+  /** Whether the folder was not found. Anything at its path belongs to another group. */
   readonly isMissing?: boolean;
-  /** The revision that it has reached by a scan that began at `atMs`; null if it did not catch up. */
+  /** The revision that the folder reached with a scan that began at `atMs`; null if it did not catch up. */
   reached?: { revision: number; atMs: number } | null;
 }
 
 interface Made {
-  /** With the new copy first. */
+  /** The repository's catalog, with the new copy first. */
   readonly catalog: Catalog;
   readonly groups: readonly CopiedGroup[];
   readonly problems: readonly string[];
 }
 
-/** @throws MtError */
+/** Makes a copy, and repeats it if files changed meanwhile. @throws MtError */
 export async function makeCopy(job: Job): Promise<Made> {
   const { ask, signal, scratch, catalog, settings, series } = job;
   const daemon = { ...(await ask('status', {})), folders: await folderRoots(ask) };
@@ -121,14 +121,17 @@ export async function makeCopy(job: Job): Promise<Made> {
   }
 }
 
-/** A group that the server has twice is complete if either folder is. */
+/**
+ * Returns the more complete of a group's two folders. A group that the server has twice is complete if either folder
+ * is.
+ */
 function betterOf(a: CopiedGroup | undefined, b: CopiedGroup | undefined): CopiedGroup | undefined {
   if (!a || !b) return a ?? b;
   if (a.reason === null || b.reason === null) return a.reason === null ? a : b;
   return a.missing <= b.missing ? a : b;
 }
 
-/** A folder that has failed to catch up is not waited for again. */
+/** Waits for a folder to catch up with its group, unless an earlier wait has failed. */
 async function catchUp({ ask, waitMsMax }: Job, folder: Folder): Promise<void> {
   if (folder.reached === null) return;
   const atMs = Date.now();
@@ -141,7 +144,7 @@ async function catchUp({ ask, waitMsMax }: Job, folder: Folder): Promise<void> {
   folder.reached = answer && { revision: answer.revision, atMs: answer.has_open ? 0 : atMs };
 }
 
-/** @param stored gets the new snapshot. */
+/** Makes a snapshot of a group's folder, and measures its coverage. @param stored receives the new snapshot. */
 async function copyGroup(
   job: Job,
   inventory: Inventory,
@@ -202,7 +205,7 @@ function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup, is
     .find((one) => one.number === number && Boolean(one.isStore) === isStore)?.snapshot;
 }
 
-/** A disk that is not mounted leaves an empty directory. */
+/** Reports whether the folder has its marker. A disk that is not mounted leaves an empty directory. */
 function hasMarker({ group_id, path }: FolderRoot): boolean {
   return (orNull(() => readdirSync(join(path, ARCHIVES, group_id))) ?? []).some((name) =>
     name.startsWith(MARKER_PREFIX),

@@ -1,19 +1,7 @@
 // Builds a folder from a fetched snapshot. A new installation publishes whatever its folder has, and knows no local rules. So a file gets there
 // only if the backup lists its path and its hash. Each step is a rename, so the work can be repeated after an interruption.
 
-import {
-  chmodSync,
-  cpSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  renameSync,
-  rmdirSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-} from 'node:fs';
+import { chmodSync, cpSync, lstatSync, mkdirSync, readdirSync, readlinkSync, renameSync, rmdirSync, rmSync, symlinkSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { InventoryEntry } from '../../../codec/control/inventory.ts';
 import { isMtError } from '../../../codec/errors.ts';
@@ -31,17 +19,22 @@ const ARCHIVED_NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
 interface Rebuild {
   readonly inventory: Inventory;
   readonly group_id: string;
-  /** It has the snapshot, and keeps what is set aside. */
+  /** The directory with the fetched snapshot. Files that are set aside stay there. */
   readonly unpublished: string;
   readonly root: string;
   /** Published paths that the folder is going to ignore. */
   readonly ignoredPaths: readonly string[];
-  /** On the same disk. */
+  /** A scratch directory on the same disk. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
-/** @returns numbers of files. @throws MtError INTERRUPTED @throws NodeJS.ErrnoException */
+/**
+ * Moves the verified files into the folder.
+ * @returns how many files are missing and set aside.
+ * @throws MtError INTERRUPTED
+ * @throws NodeJS.ErrnoException
+ */
 export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; set_aside: number }> {
   const { inventory, group_id, root, unpublished } = job;
   const archive = join(root, ARCHIVES, group_id);
@@ -58,7 +51,7 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
     else if (entry.kind === 'link') links.push(entry);
     else if (entry.kind === 'directory') await attempt(() => mkdirSync(target, { recursive: true }));
     else if (!exists(target)) {
-      // It was replaced or deleted between the backup and the snapshot.
+      // The file was replaced or deleted between the backup and the snapshot, so it comes from the archive.
       if (archived.has(entry.hash))
         await attempt(() => copyInto(job, entry, join(archive, archived.get(entry.hash)!), target));
       missing += Number(needsContent(entry) && !exists(target));
@@ -71,12 +64,16 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
     await attempt(() => renameSync(staged(job.scratch, join(root, path)), join(archive, name)));
     archived.set(hash, name);
   }
-  // Last, so that nothing is written through one.
+  // Symlinks are created last, so that nothing is written through them.
   for (const { path, target } of links) await attempt(() => symlinkSync(target, join(root, path)));
   return { missing, set_aside };
 }
 
-/** It follows no symlink. @param prefix the directory's path in the group and a slash, or ''. @returns how many files stay. */
+/**
+ * Moves the verified files below a directory into the folder, without following symlinks.
+ * @param prefix the directory's path in the group and a slash, or ''.
+ * @returns how many files stay.
+ */
 async function sortDirectory(job: Rebuild, directory: string, prefix: string): Promise<number> {
   const { inventory, group_id } = job;
   const isArchive = prefix === `${ARCHIVES}/${group_id}/`;
@@ -85,7 +82,7 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
   for (const child of readdirSync(directory, { withFileTypes: true })) {
     const source = join(directory, child.name);
     const path = prefix + child.name.normalize();
-    // The engine would take an archived file with other bytes for an edit, and publish it.
+    // Archived files are verified too: the engine would treat one with other bytes as an edit, and publish it.
     const hash = isArchive ? ARCHIVED_NAME.exec(child.name)?.[1] : undefined;
     const entry = hash ? inventory.withHash(group_id, hash) : inventory.at(group_id, path);
     const isMadeAnew =
@@ -110,7 +107,9 @@ async function moveFile({ signal }: Rebuild, entry: InventoryEntry, source: stri
   return true;
 }
 
-/** The directory moves in one step. Only if it has other files too, its members are copied out of it. */
+/**
+ * Moves a verified bundle with one rename. If its directory also has other files, the members are copied out instead.
+ */
 async function moveBundle(
   { signal, scratch }: Rebuild,
   entry: InventoryEntry,
@@ -154,7 +153,10 @@ function install({ kind, executable }: InventoryEntry, source: string, target: s
   renameSync(source, target);
 }
 
-/** One name that this disk refuses must not stop a restore. @returns null after such an error. */
+/**
+ * Runs a file operation, and returns null on a file system error other than a full disk. One name that this disk
+ * refuses must not stop a restore.
+ */
 async function attempt<T>(work: () => T | Promise<T>): Promise<T | null> {
   try {
     return await work();

@@ -1,4 +1,5 @@
-// `mt offsite restore`: the folders first, then the server. It writes nothing to the repository, so it also serves as a rehearsal.
+// Implements `mt offsite restore`: the folders first, then the server. It writes nothing to the repository, so it also
+// serves as a rehearsal.
 
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +36,10 @@ import { Restic } from './restic.ts';
 import { KEEP_DAYS } from './start.ts';
 import { readRecoveryFile } from './variables.ts';
 
-/** In the destination while a restore is unfinished. Its files `copy`, `fetched-<snapshot>` and `server` record how far it got. */
+/**
+ * A directory that exists in the destination while a restore is unfinished. Its files `copy`, `fetched-<snapshot>` and
+ * `server` record the progress.
+ */
 const PROGRESS = '.mt-restoring';
 const UNPUBLISHED = '.unpublished';
 
@@ -44,7 +48,7 @@ interface RestoreRequest extends Caller {
   readonly directory: string;
   readonly copyId: string | undefined;
   readonly isFilesOnly: boolean;
-  /** One that already runs on this computer. */
+  /** A daemon that already runs on this computer. */
   readonly daemon: DaemonFacts | null;
   warn(sentence: string): void;
 }
@@ -55,13 +59,13 @@ interface Job extends RestoreRequest {
   readonly scratch: string;
 }
 
-/** Where one folder of a copy goes. */
+/** The destination of one folder of a copy. */
 interface Place {
   readonly folder: CopiedFolder;
   readonly isStore: boolean;
   readonly root: string;
   readonly unpublished: string;
-  /** It exists once the snapshot is in `unpublished`. */
+  /** A file that exists once the snapshot is in `unpublished`. */
   readonly fetched: string;
 }
 
@@ -82,7 +86,7 @@ export interface Restored {
   readonly steps: readonly string[];
 }
 
-/** @throws MtError */
+/** Restores a copy into a directory, or resumes an interrupted restore there. @throws MtError */
 export async function restoreOffsite(request: RestoreRequest): Promise<Restored> {
   const { directory, signal, isFilesOnly } = request;
   const progress = join(directory, PROGRESS);
@@ -106,7 +110,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
     );
   }
   for (const warning of warningsOf(catalog, copy, isFilesOnly)) request.warn(warning);
-  // Otherwise it would be made private, as the parent of `progress`.
+  // Creates the destination first. Otherwise it would be made private, as the parent of `progress`.
   orNull(() => mkdirSync(directory, { recursive: true }));
   const restored = await withLock(progress, request, async (scratch) => {
     if (!existsSync(join(progress, 'copy'))) requireUnused(directory);
@@ -157,7 +161,7 @@ export function restoredText({ copy_id, at, groups, steps }: Restored, columns: 
   ].join('\n');
 }
 
-/** A command or a path stays on one line, so that users can copy it. */
+/** Wraps a numbered step. A command or a path stays on one line, so that users can copy it. */
 function stepLines(label: string, step: string, columns: number): string[] {
   return step
     .split(/(?<=:) (?=mt (?:computers|offsite|operator) )/)
@@ -207,8 +211,8 @@ async function restoreFolder(job: Job, inventory: Inventory, group_id: string, p
 }
 
 /**
- * A group may be named `lab.unpublished`, or `Lab` on a disk that ignores case, and must not get the files of `lab`. Its directory then
- * has a suffix that no group's name can have.
+ * Returns the name of a group's directory. A group may be named `lab.unpublished`, or `Lab` on a disk that ignores
+ * case, and must not get the files of `lab`. Its directory then has a suffix that no group's name can have.
  */
 export function directoryNameOf(
   group: { group_id: string; number: number },
@@ -222,7 +226,10 @@ export function directoryNameOf(
   return isTaken ? `${group.group_id}+${group.number}` : group.group_id;
 }
 
-/** The member's folder comes first. If there is one, the store's has a suffix that no group's name can have. */
+/**
+ * Returns the destinations of a group's folders, the member's first. If there are two, the store's has a suffix that no
+ * group's name can have.
+ */
 function placesOf({ directory, document }: Job, group: CopiedGroup): Place[] {
   const withFolders = document.groups.filter(({ folder, store_folder }) => folder || store_folder);
   const root = join(directory, directoryNameOf(group, withFolders));
@@ -244,13 +251,19 @@ function allPlaces(job: Job): Place[] {
   return job.document.groups.flatMap((group) => placesOf(job, group));
 }
 
-/** `rm -r DIRECTORY/*` between two attempts deletes the fetched files, but leaves the hidden record of them. */
+/**
+ * Clears the progress of groups whose directories are gone. `rm -r DIRECTORY/*` between two attempts deletes the
+ * fetched files, but leaves the hidden record of them.
+ */
 function unmarkDeletedGroups(job: Job): void {
   for (const { root, unpublished, fetched } of allPlaces(job))
     if (!existsSync(root) && !existsSync(unpublished)) rmSync(fetched, { force: true });
 }
 
-/** It first deletes what an interrupted fetch has left, which restic 0.14 cannot continue. */
+/**
+ * Checks that the remaining snapshots fit on the disk. It first deletes the remains of an interrupted fetch, which
+ * restic 0.14 cannot resume.
+ */
 function requireRoom(job: Job): void {
   const due = allPlaces(job).filter(({ fetched }) => !existsSync(fetched));
   for (const { unpublished } of due) rmSync(unpublished, { recursive: true, force: true });
@@ -271,13 +284,13 @@ function requireUnused(directory: string): void {
   throw new MtError('DESTINATION_EXISTS', `${directory} is not an empty directory`, 'Name a new or an empty one.');
 }
 
-/** Whether this restore was interrupted in its last step, and no server has started since. */
+/** Reports whether this restore was interrupted in its last step, and no server has started since. */
 function hasUnfinishedServer(progress: string): boolean {
   const begunIn = orNull(() => readFileSync(join(progress, 'server'), 'utf8'));
   return begunIn === ownTrackerDir(process.env) && !hasDocument('last-start');
 }
 
-/** @returns the steps that are left to a person. */
+/** Restores the server from the copy's backup. @returns the remaining manual steps. */
 async function installServer(job: Job, address: string): Promise<string[]> {
   const { keep, limit, groups } = job.document;
   const progress = join(job.directory, PROGRESS);

@@ -1,4 +1,5 @@
-// `mt offsite start`: the recovery file, then the repository, then the settings. So no repository exists whose password is not on the disk.
+// Implements `mt offsite start`. It writes the recovery file, then the repository, then the settings, so no repository
+// exists whose password is not on the disk.
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute } from 'node:path';
@@ -24,14 +25,14 @@ interface StartRequest {
   readonly address: string;
   readonly recoveryFile: string;
   readonly envFile: string | null;
-  /** One that is left out keeps its stored value. */
+  /** The options to change. An omitted option keeps its stored value. */
   readonly options: StartOptions;
   /** The daemon's folders. */
   readonly roots: readonly string[];
   readonly signal: AbortSignal;
 }
 
-/** @throws MtError */
+/** Creates or adopts the repository, and turns the copies on. @throws MtError */
 export async function startOffsite(request: StartRequest): Promise<{ settings: OffsiteSettings; created: boolean }> {
   const { address, recoveryFile, envFile, roots, signal } = request;
   const places = { 'The recovery file': recoveryFile, 'The file of --env': envFile, 'The repository': address };

@@ -1,4 +1,5 @@
-// Finds the store's directories for a copy. It goes by their tags on the disk, so they are copied also while the store does not run.
+// Finds the store's directories for a copy. It uses their tags on the disk, so they are copied even while the store is
+// not running.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InventoryGroup } from '../../../codec/control/inventory.ts';
@@ -16,10 +17,10 @@ type Reached = { readonly revision: number; readonly atMs: number } | null;
 
 export class StoreFolders {
   readonly #options = storedOptions() ?? {};
-  /** null: this server has no store. */
+  /** The store's directory; null if this server has no store. */
   readonly directory = storeDirectoryOf(this.#options);
   readonly #job: { readonly signal: AbortSignal; readonly waitMsMax: number };
-  /** Of the groups that the store has listed, by id. */
+  /** How far each group that the store has listed has caught up, by group id. */
   readonly #reached = new Map<string, Reached>();
   #isAnswering = false;
   #tagged: (StoredTag & { readonly path: string })[] = [];
@@ -28,7 +29,10 @@ export class StoreFolders {
     this.#job = job;
   }
 
-  /** A folder that has failed to catch up is not waited for again. */
+  /**
+   * Waits for the store's folders to catch up, and then finds their directories. A folder that has failed to catch up
+   * is not waited for again.
+   */
   async catchUp(): Promise<void> {
     const { directory } = this;
     if (directory === null) return;
@@ -62,7 +66,7 @@ export class StoreFolders {
     });
   }
 
-  /** Undefined unless this server's store is to have the group. */
+  /** Returns the store's folder of a group; undefined unless this server's store should have the group. */
   folderOf(group: InventoryGroup) {
     if (this.directory === null || !group.has_seat) return undefined;
     const { group_id, created_at } = group;
@@ -78,7 +82,7 @@ export class StoreFolders {
     } as const;
   }
 
-  /** Whether the store got a seat after it was waited for. */
+  /** Reports whether the store has joined a group since `catchUp`. */
   isAnyNew(groups: readonly InventoryGroup[]): boolean {
     return this.#isAnswering && groups.some(({ group_id, has_seat }) => has_seat && !this.#reached.has(group_id));
   }

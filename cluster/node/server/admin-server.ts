@@ -1,5 +1,5 @@
-// The operator's methods for users and groups (codec/cluster/admin-api.ts): `mt-trackerd users`, `groups` and `limits`. Any
-// tracker serves them.
+// The cluster admin's methods for users and groups (codec/cluster/admin-api.ts): `mt-trackerd users`, `groups` and
+// `limits`. Any tracker serves them.
 
 import type { AdminApi, Registration, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -42,7 +42,7 @@ type Method =
 type Log = Pick<ServerContext, 'engine' | 'state'>;
 type Call = Pick<CallContext, 'timeoutMs'>;
 
-/** The password hashing queue has a lane per address, and this one for operators. */
+/** The cluster admin's lane in the password hashing queue, which otherwise has a lane per address. */
 const OPERATOR = 'operator';
 const STORE_CODE_TTL_MS = 3_600_000;
 
@@ -64,7 +64,9 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     await proposeForCluster(context(), type, { user_id, login_code: hashed }, timeoutMs);
     return issued;
   };
-  /** The answer for an account that got a password. Without an app, a protected one could not log in with that alone. */
+  /**
+   * Issues a login code if the account needs a second factor and has no authenticator, so that it can log in at all.
+   */
   const admit = async (user_id: string, call: Call) => {
     const needsCode = await read(call, ({ state }) => {
       const user = state().users.get(user_id);
@@ -72,7 +74,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     });
     return needsCode ? { login_code: await withNewCode('issue_login_code', user_id, call) } : {};
   };
-  /** The key sees every path. */
+  /** The cluster admin may see every path. */
   const viewer = () => ({
     seesPaths: () => true,
     isServer: isServerIn(context()),
@@ -159,7 +161,10 @@ async function withHash(
   return { user_id, password: hash, ...(is_drawn && state().version >= RULES_SINCE.passwordResets && { is_drawn }) };
 }
 
-/** Logs nothing if the policy is in force already, so that a tracker that is always started with it also starts on a full disk. */
+/**
+ * Sets the registration policy. Logs nothing if it is unchanged, so that a tracker with `--registration` starts on a
+ * full disk.
+ */
 export async function setRegistration(context: Log, registration: Registration, timeoutMs: number): Promise<void> {
   await context.engine.readBarrier(timeoutMs);
   // The upgrade of a new cluster sets its default quotas, which the command would otherwise replace with those of rules 1.

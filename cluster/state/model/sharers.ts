@@ -18,7 +18,7 @@ const SETS = {
     tree: 'count',
     /** `user/fingerprint/complete` for each sharer, then `user` for each retired holder, joined by spaces. */
     members: 'text',
-    /** The user who took its last complete copy along, until its versions have been dealt with (leaving.ts); else ''. */
+    /** The user who left with the set's last complete copy, until its versions are processed (leaving.ts); else ''. */
     left_by: 'text',
   },
   local: {},
@@ -36,7 +36,7 @@ export interface Sharer {
   readonly complete: boolean;
 }
 
-/** Immutable, and ordered by user, then fingerprint. */
+/** An immutable set of sharers, ordered by user, then fingerprint. */
 export class SharerSet {
   readonly id: number;
   readonly completeCount: number;
@@ -72,12 +72,12 @@ export class SharerSet {
     return this.get(key) !== undefined;
   }
 
-  /** All sharers, or those that do not sort before `from`. */
+  /** Returns all sharers, or those that do not sort before `from`. */
   values(from?: DaemonKey): readonly Sharer[] {
     return from === undefined ? this.#items : this.#items.slice(this.indexFor(from));
   }
 
-  /** Where the daemon is, or would be inserted. */
+  /** Returns the index at which the daemon is, or would be inserted. */
   indexFor(key: DaemonKey): number {
     let low = 0;
     let high = this.#items.length;
@@ -99,9 +99,9 @@ export class SharerSets {
   #cachedSharers = 0;
   /** The last result of `changed`: a commit makes the same change to thousands of files. */
   #last: { from: SharerSet; group: Group; daemon: Daemon; complete: boolean | null; to: SharerSet } | null = null;
-  /** Of this command: the sets that may have no version any more, with their groups' numbers. */
+  /** The sets that may have lost their last version in this command, with their groups' numbers. */
   readonly #released = new Map<number, number>();
-  /** Of this command: what `stored` has made of each set. */
+  /** The results of `stored` in this command. */
   readonly #stored = new Map<SharerSet, SharerSet>();
 
   constructor(state: State) {
@@ -114,7 +114,7 @@ export class SharerSets {
     return this.#cached.get(id) ?? this.#cache(this.#parse(this.#require(id)));
   }
 
-  /** The set with this daemon added or changed, or without it if `complete` is null. */
+  /** Returns the set with this daemon added or changed, or removed if `complete` is null. */
   changed(group: Group, from: SharerSet, daemon: Daemon, complete: boolean | null): SharerSet {
     const last = this.#last;
     if (last?.from === from && last.group === group && last.daemon === daemon && last.complete === complete)
@@ -136,7 +136,7 @@ export class SharerSets {
     return to;
   }
 
-  /** The same sharers as a set that has a row. */
+  /** Returns the equal set that has a row, inserting the row if needed. */
   stored(group: Group, set: SharerSet): SharerSet {
     if (set.id !== UNSTORED) return set;
     const stored = this.#stored.get(set) ?? this.of(group, set.values(), set.retiredHolders);
@@ -144,7 +144,7 @@ export class SharerSets {
     return stored;
   }
 
-  /** @param items in order. */
+  /** Returns the stored set of these sharers, creating it if needed. @param items must be sorted. */
   of({ number: tree }: Group, items: readonly Sharer[], retiredHolders: readonly string[] = []): SharerSet {
     if (items.length + retiredHolders.length === 0) return NO_SHARERS;
     const members = textOf(items, retiredHolders);
@@ -157,8 +157,8 @@ export class SharerSets {
   }
 
   /**
-   * Takes daemons out of a set. No version that has it may be in memory.
-   * @param leaver the user who takes their copies along; null if its versions stay as they are without any copy.
+   * Removes daemons from a stored set. No version that uses the set may be in memory.
+   * @param leaver the user who leaves with those copies; null if the versions are to stay unchanged without a copy.
    */
   remove(set: SharerSet, daemons: readonly Daemon[], leaver: User | null): void {
     const rest = set.values().filter(({ daemon }) => !daemons.includes(daemon));
@@ -175,7 +175,10 @@ export class SharerSets {
     this.#rewrite(id, { members: textOf(set.values(), retiredHolders) });
   }
 
-  /** Puts a daemon with a complete copy in another's place. No version that has the set may be in memory. */
+  /**
+   * Replaces a daemon in a stored set with another that has a complete copy. No version that uses the set may be in
+   * memory.
+   */
   replace(set: SharerSet, from: Daemon, to: Daemon): void {
     const items = [
       ...set.values().filter(({ daemon }) => daemon !== from && daemon !== to),
@@ -185,12 +188,12 @@ export class SharerSets {
     this.#rewrite(set.id, { members: textOf(items, set.retiredHolders) });
   }
 
-  /** A version has stopped using the set. */
+  /** Records that a version has stopped using the set, so that `tidy` checks it. */
   release(id: number, tree: number): void {
     if (id !== 0) this.#released.set(id, tree);
   }
 
-  /** At the end of a command, after the tallies were written: deletes the unused sets. */
+  /** Deletes unused sets. Runs at the end of a command, after the tallies are written. */
   tidy(): void {
     for (const [id, tree] of this.#released) {
       if (!this.#state.tallies.hasSharers(tree, id)) this.delete(this.#require(id));

@@ -1,7 +1,7 @@
 /**
- * The state: every record and table, and the one way to change each record. A mutator here keeps the stored form and the derived lists and
- * counts in step; it knows no rule of the product (those are in accounts.ts, groups.ts, files.ts) and checks nothing that a user could get
- * wrong. Loading goes through the same mutators, so derived data cannot differ.
+ * The replicated state: all records and tables, with the only mutators for each record. Mutators keep the stored rows
+ * and the derived lists and counts consistent. They enforce no business rules (see rules/) and validate no user input.
+ * Loading uses the same mutators, so derived data cannot differ.
  */
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -81,16 +81,16 @@ export class State extends Callers {
   readonly audit: Audit;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
-  /** Null: as DEFAULT_POLICY says. */
+  /** Null while DEFAULT_POLICY applies. */
   #policy: Policy | null = null;
 
-  /** With the store's account. */
+  /** All accounts, including the store's. */
   readonly users = new Map<string, User>();
   store: StoreAccount | null = null;
   readonly groups = new Map<string, Group>();
   readonly groupsInOrder = new Ordered<Group, string>(byGroup);
   readonly groupsByNumber = new Map<number, Group>();
-  /** Over all groups. */
+  /** Row counts summed over all groups. */
   readonly totals = noCounts();
   readonly keepers = new Keepers();
   readonly locks = new Ordered<Lock, Lock>(byLockEnd);
@@ -105,17 +105,17 @@ export class State extends Callers {
   /** Local: the index of the snapshot of an earlier release that this state descends from; 0 if there is none. */
   convertedAt = 0;
 
-  // Of the command that is being applied. Not content.
+  // Whether a command is being applied. Not stored or hashed.
   isApplying = false;
   stamp = NO_STAMP;
-  /** Of the command that is being applied: an implicit directory becomes explicit when it is emptied, and stays. Not content. */
+  /** Whether the current command keeps an emptied implicit directory by making it explicit. Not stored or hashed. */
   keepsEmptied = false;
-  /** The rows that it may still handle for jobs. */
+  /** The rows that the current command may still process for jobs. */
   budget = 0;
-  /** The groups whose counts it has changed. */
+  /** The groups whose counts the current command has changed. */
   readonly changedGroups = new Set<Group>();
 
-  /** Reads and writes nothing. open.ts makes a state that can be used. */
+  /** Does no I/O. Use open.ts to get a usable state. */
   constructor(database: Database) {
     super();
     this.storage = new Storage(database);
@@ -158,7 +158,7 @@ export class State extends Callers {
     this.tallies.write();
   }
 
-  /** Settles, and deletes what has become unused. No entry that was read before may be used afterwards. */
+  /** Writes pending changes and deletes unused rows. Entries that were read earlier must not be used afterwards. */
   tidy(): void {
     this.settle();
     this.manifests.tidy();
@@ -197,7 +197,7 @@ export class State extends Callers {
     if (isRetired) user.retiredBytes += bytes;
   }
 
-  /** The daemon shares this many versions more, current ones or others. */
+  /** Adds `by` to the daemon's share count, and to its user's if the versions are current. */
   countShares(daemon: Daemon, by: number, areCurrent: boolean): void {
     this.records.update(daemon);
     daemon.shareCount += by;
@@ -233,7 +233,7 @@ export class State extends Callers {
     user.hasGeneratedPassword = isGenerated;
   }
 
-  /** Everything that is the user's must have gone before. */
+  /** Removes an account. Its memberships, daemons, invitations and files must be gone already. */
   removeUser(user: User): void {
     invariant(
       user.groups.size + user.daemons.size + user.invitations.size + user.metadataBytes === 0,
@@ -244,7 +244,7 @@ export class State extends Callers {
     this.displayNames.delete({ kind: 'user', id: user.id });
   }
 
-  /** What operators have set, or null. */
+  /** The explicitly set policy, or null. */
   get ownPolicy(): Policy | null {
     return this.#policy;
   }
@@ -297,12 +297,12 @@ export class State extends Callers {
     this.records.insert(group);
   }
 
-  /** After loading. One sort costs a fraction of finding each group's place. */
+  /** Builds `groupsInOrder` after loading. One sort is much cheaper than inserting each group at its place. */
   orderGroups(): void {
     for (const id of [...this.groups.keys()].sort()) this.groupsInOrder.insert(id, this.groups.get(id)!);
   }
 
-  /** Members and requests must have gone before. Its rows in the tables are left to the caller. */
+  /** Removes a group that has no members or requests left. The caller deletes its rows in the tables. */
   removeGroup(group: Group): void {
     invariant(group.members.size + group.requests.size === 0, 'a group ends empty');
     invariant(group.storeMember === null, 'a group ends without the store');
@@ -365,7 +365,10 @@ export class State extends Callers {
     requests.delete(request.user.id);
   }
 
-  /** The daemon of this user with this key, made when it is new. It stays while it has a session, a share, a device record, a folder or a group that it keeps. */
+  /**
+   * Returns the user's daemon with this key, creating it if needed. It stays while it has a session, a share, a device
+   * record, a folder or a group that it keeps.
+   */
   daemonOf(user: User, fingerprint: string): Daemon {
     let daemon = user.daemons.get(fingerprint);
     if (daemon === undefined) {
@@ -401,7 +404,7 @@ export class State extends Callers {
     session.epoch = epoch;
   }
 
-  /** @param seenAt when the daemon was last heard, if that was earlier than now. */
+  /** Marks a session offline. @param seenAt the time of the daemon's last heartbeat, if earlier than now. */
   setOffline(session: Session, seenAt?: number): void {
     this.records.update(session);
     if (session.online && isPersonal(session)) this.#wentOffline(session.daemon, seenAt);
@@ -448,7 +451,7 @@ export class State extends Callers {
     this.dropIdle(device.daemon);
   }
 
-  /** Forgets a daemon of which nothing is known any more. */
+  /** Removes a daemon to which no record refers any more. */
   dropIdle(daemon: Daemon): void {
     const { session, device, shareCount, folders, user, fingerprint } = daemon;
     const isIdle =
@@ -462,12 +465,15 @@ export class State extends Callers {
   }
 }
 
-/** A spool is online without its user. */
+/** Reports whether the session counts towards its user's presence. A spool is online without its user. */
 function isPersonal({ gateway }: Session): boolean {
   return gateway?.kind !== 'spool';
 }
 
-/** 32 bytes that two nodes share exactly when their states at this index have the same content. Ask between two commands. */
+/**
+ * Returns a 32-byte hash that is equal on two nodes exactly if their states at this index are. Call it between
+ * commands.
+ */
 export function stateHash(state: State, sha256: Sha256): Uint8Array {
   const { index, now, elapsed, version, limits } = state;
   const { groupsPerUser, filesPerUser } = limits;
@@ -477,12 +483,15 @@ export function stateHash(state: State, sha256: Sha256): Uint8Array {
   return sha256(encodeCbor(['mini-torrent state', ...head, a >>> 0, b >>> 0, ...digests]));
 }
 
-/** Every version of any file of the group that has this content. Before rules 3, holders are not found by content. */
+/** Returns every version in the group that has this content. Before rules 3, holders are not found by content. */
 export function filesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
   return group.tree === null ? [] : state.entries.withContent(group, manifestHash);
 }
 
-/** Enough of `filesWith` to know every holder, and every snapshot, of the content. Earlier rules take the order of events from all. */
+/**
+ * Returns enough of `filesWith` to cover every holder and snapshot of the content. Earlier rules get all versions, on
+ * which their order of events depends.
+ */
 export function samplesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
   if (group.tree === null || state.version < RULES_SINCE.batchedReports) return filesWith(state, group, manifestHash);
   return state.entries.samplesWith(group, manifestHash);

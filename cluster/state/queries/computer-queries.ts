@@ -1,4 +1,4 @@
-// The reads of codec/tracker/computer-rpc.ts. Each checks who asks and changes nothing.
+// The queries of codec/tracker/computer-rpc.ts. Each is read-only and checks the caller's rights.
 
 import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
@@ -27,14 +27,14 @@ import { type Alone, aloneByGroup, aloneIn, type DamagedIn, type Holders } from 
 import { FilePage } from './file-pages.ts';
 import { membersGroup, nextOf, noMissingPieces, type PageParams } from './queries.ts';
 
-/** With the longest paths, a page still fits a frame. */
+/** Rows per page if they contain paths. The page fits in a frame even with the longest paths. */
 const ROWS_WITH_PATHS_MAX = 100;
 
 interface Scope extends PageParams {
   readonly group_id: string | null;
 }
 
-/** @param nowMs when those online were last seen. */
+/** Returns a page of the caller's or a group's computers. @param nowMs reported as `last_seen` for online computers. */
 export function listComputers(state: State, actor: Actor, { group_id, after, limit }: Scope, nowMs = state.now) {
   const { user } = requireSession(state, actor).daemon;
   const group = group_id === null ? null : membersGroup(state, actor, group_id);
@@ -44,7 +44,7 @@ export function listComputers(state: State, actor: Actor, { group_id, after, lim
   return { computers: page.map(({ row }) => row()), next: nextOf(page, size, ({ key }) => key) };
 }
 
-/** The user's computers and app passwords, or those that the user sees in a group, sorted by their keys in a listing. */
+/** Returns the user's computers and app passwords, or those that the user may see in a group, sorted by page key. */
 export function computerRowsOf(state: State, user: User, group: Group | null, nowMs: number) {
   const all = group
     ? computersIn(state, group, manages(group, user))
@@ -62,7 +62,10 @@ export function computerRowsOf(state: State, user: User, group: Group | null, no
   ].sort((a, b) => compareText(a.key, b.key));
 }
 
-/** A known computer logs in with the password alone, so its user must be able to find and retire it. */
+/**
+ * Reports whether the computer counts as a second factor. It then logs in with the password alone, so its user must be
+ * able to find and retire it.
+ */
 function isProof(state: State, { device, user }: Daemon): boolean {
   return device !== null && isProtected(state, user);
 }
@@ -75,7 +78,10 @@ function takesPartAnywhere(state: State, daemon: Daemon): boolean {
   );
 }
 
-/** @param withLoggedIn also those that only could read the group. */
+/**
+ * Returns the computers that hold or sync a group's files.
+ * @param withLoggedIn also those that merely could read the group.
+ */
 function computersIn(state: State, group: Group, withLoggedIn: boolean): Daemon[] {
   const sets = new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers));
   const holders = new Set(
@@ -112,7 +118,10 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
   };
 }
 
-/** Of the folder that receives the group's files. A daemon of 0.3.0 reports only its progress, and one of 0.2.0 nothing. */
+/**
+ * Returns the state of the daemon's folder that receives the group's files. A daemon of 0.3.0 reports only its
+ * progress, and a daemon of 0.2.0 nothing.
+ */
 function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   const [folder] = folders
     .filter((one) => one.group === group && receives(one.mode))
@@ -122,7 +131,9 @@ function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   return folder.applied >= (group.tree?.revision ?? 0) ? 'up_to_date' : 'syncing';
 }
 
-/** By group and name. It is refused to a caller who could not retire the computer. */
+/**
+ * Returns a page of the files that only one computer has, by group and name. The caller must be allowed to retire it.
+ */
 export function listOnlyCopies(
   state: State,
   actor: Actor,
@@ -161,7 +172,10 @@ interface Leavers extends PageParams {
   readonly fingerprint: string | null;
 }
 
-/** By name. It is refused to a caller who is not that member, and could not remove that member. */
+/**
+ * Returns a page of the files that only one member has, by name. The caller must be that member, or be allowed to
+ * remove them.
+ */
 export function listLastCopies(
   state: State,
   actor: Actor,
@@ -181,7 +195,10 @@ export function listLastCopies(
   return { files: page.rows.map(onlyCopyOf), next: page.next(({ name }) => name) };
 }
 
-/** The current files that only one computer of a user has; with `fingerprint` null, only that user's computers. */
+/**
+ * Returns the current files that only one of a user's computers has, or with a null `fingerprint`, only that user's
+ * computers.
+ */
 export function lastCopiesOf(
   state: State,
   group: Group,
@@ -191,7 +208,7 @@ export function lastCopiesOf(
 ): Alone {
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
-  // The store's seat ends with the last member.
+  // The store leaves the group with the last member.
   const isLast = fingerprint === null && !user.isStore && group.members.size === 1;
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
@@ -199,7 +216,9 @@ export function lastCopiesOf(
   return aloneOn(state, group, { own, leaver: fingerprint === null ? user : undefined }, missingPiecesOf, damagedIn);
 }
 
-/** The current files that only these daemons have. A keeper whose folder is missing has no copy. */
+/**
+ * Returns the current files that only these daemons have. A keeper whose folder is missing does not count as a copy.
+ */
 export function aloneOn(
   state: State,
   group: Group,
@@ -212,7 +231,7 @@ export function aloneOn(
   return aloneIn(state, group, { own, leaver, absent }, missingPiecesOf, damagedIn);
 }
 
-/** The current files of these groups that only the store has. */
+/** Returns the current files of these groups that only the store has. */
 export function storeCopiesIn(state: State, groups: Iterable<Group>, namedMax = ROWS_WITH_PATHS_MAX): StoreCopies {
   const only_copies: OnlyCopy[] = [];
   let count = 0;
@@ -229,7 +248,10 @@ export function storeCopiesIn(state: State, groups: Iterable<Group>, namedMax = 
   return { only_copies, ...(count > only_copies.length && { unnamed: count - only_copies.length }) };
 }
 
-/** Adds the files that may list a holder who has given their content up. There may be any number, so no command calls this. */
+/**
+ * Extends `damagedIn` with the files whose content a listed holder is still releasing. Their number is unbounded, so no
+ * command may call this.
+ */
 function withReleased(state: State, damagedIn: DamagedIn): DamagedIn {
   return (groupId) => {
     const group = state.groups.get(groupId)!;

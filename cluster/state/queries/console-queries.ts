@@ -21,7 +21,10 @@ import { storeProblemField } from './store-problem.ts';
 import { storedOf } from './store-queries.ts';
 import { fileTallies, sumOf } from './totals.ts';
 
-/** With the longest names and paths, a page fits a frame. A person's groups count as a fiftieth of a row each. */
+/**
+ * Rows per page, which fits in a frame even with the longest names and paths. Each of a person's groups counts as 1/50
+ * row.
+ */
 const ROWS_MAX = 100;
 const GROUPS_PER_ROW = 50;
 /** Stands for the directory of an app password outside the operator's groups. */
@@ -69,7 +72,7 @@ export function listPeople(state: State, actor: Actor, { part, ...params }: OfPa
   return { people, next };
 }
 
-/** @param isServer null without `mt server`. */
+/** Returns a page of all groups to an operator. @param isServer null without `mt server`. */
 export function listAllGroups(state: State, actor: Actor, { part, ...params }: OfPart, isServer: IsServer | null) {
   requireOperator(state, actor);
   const nameOf = ({ id }: Group) => state.displayNames.get({ kind: 'group', id });
@@ -156,7 +159,7 @@ function withoutForeignPath(state: State, session: Session, row: TrackedComputer
   return { ...row, app_password: { ...app, path: HIDDEN_PATH } };
 }
 
-/** By name, from that one on. */
+/** Returns the users by name, starting at `id`. */
 function usersFrom({ users }: State, id: string): User[] {
   const ids = [...users.keys()].filter((other) => other >= id).sort();
   return ids.map((one) => users.get(one)!);
@@ -166,7 +169,7 @@ function hasPart(part: string | undefined, id: string, name: string | null): boo
   return part === undefined || `${id}\n${name ?? ''}`.toLowerCase().includes(part.normalize().toLowerCase());
 }
 
-/** `next` is null unless a further item exists. */
+/** Takes one page from `items`. `next` is null unless a further item exists. */
 function pageOf<T>(items: Iterable<T>, { limit }: PageParams, keyOf: (item: T) => string, rowsOf = (_: T) => 1) {
   const page: T[] = [];
   let rowCount = 0;

@@ -9,8 +9,7 @@ import { compareText } from '../base/ordered.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { behind } from '../model/entries.ts';
-import type { File } from '../model/entry.ts';
-import { type Entry, isReachable } from '../model/entry.ts';
+import { type File, type Entry, isReachable } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
@@ -18,28 +17,16 @@ import { LIMIT, storedName } from '../storage/database.ts';
 import { grouped, mapped, paged } from '../storage/sequences.ts';
 import { isReleasing } from '../tree/holding-jobs.ts';
 import { allWith } from '../tree/versions.ts';
-import type { Walk } from '../tree/walk.ts';
-import { flatBranches, walk } from '../tree/walk.ts';
+import { type Walk, flatBranches, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import {
-  type FileParams,
-  type GroupParams,
-  holdersOf,
-  leftOf,
-  type MissingPiecesOf,
-  managedFrom,
-  membersGroup,
-  noMissingPieces,
-  type PageParams,
-  treeSizeRow,
-} from './queries.ts';
+import { type FileParams, type GroupParams, holdersOf, leftOf, type MissingPiecesOf, managedFrom, membersGroup, noMissingPieces, type PageParams, treeSizeRow } from './queries.ts';
 import { onePerComputer } from './store-queries.ts';
 import { copiesIn, fileTallies } from './totals.ts';
 
-/** No log has this index. */
+/** A cursor position before every log index. */
 const BEFORE_ALL = -1;
 
-/** Every content of a group that somebody has whole; with `file_names`, of these files. */
+/** Returns a page of the group's contents that have a complete copy, optionally only for `file_names`. */
 export function listContents(
   state: State,
   actor: Reader,
@@ -86,11 +73,11 @@ export function listContents(
   };
 }
 
-/** The names of a group's files of which some daemon reports a shortfall. */
+/** Returns the names of a group's files for which some daemon reports missing pieces. */
 export type DamagedIn = (groupId: string) => readonly string[];
 const noneDamaged: DamagedIn = () => [];
 
-/** This daemon's shares of which no other daemon has a complete copy. */
+/** Returns a page of the caller's shares of which no other daemon has a complete copy. */
 export function listOnlyHere(
   state: State,
   actor: Reader,
@@ -111,7 +98,7 @@ export function listOnlyHere(
   return { files: page.rows.map(placeOf), next: page.next(({ group, name }) => `${group.id}/${name}`) };
 }
 
-/** How many those are, and how many people wait for the user's decision. */
+/** Counts the files that only the calling daemon has, and the join requests that await the user's decision. */
 export function overview(
   state: State,
   actor: Reader,
@@ -181,7 +168,7 @@ export interface Holders {
   readonly absent: readonly Daemon[];
 }
 
-/** One of the daemons has something of it, and nobody else has all. */
+/** Reports whether one of the `own` daemons has at least part of the file, and no other daemon has all of it. */
 function isAlone(
   state: State,
   file: File,
@@ -211,7 +198,7 @@ function placeOf({ group, name }: File): { group_id: string; file_name: string }
 export interface Alone {
   readonly groupId: string;
   readonly count: number;
-  /** By name, from that one on. */
+  /** Yields the files by name, starting at `from`. */
   files(from: string): Iterable<File>;
 }
 
@@ -226,7 +213,10 @@ export function* aloneByGroup(
     yield aloneIn(state, group, { own: [daemon], absent: [] }, missingPiecesOf, damagedIn);
 }
 
-/** The tallies say which sets of sharers have no other complete copy. Shortfalls are few, and make exceptions. */
+/**
+ * Returns the group's files that only `holders.own` have. The tallies show which sharer sets have no other complete
+ * copy. The few files with missing pieces are checked one by one.
+ */
 export function aloneIn(
   state: State,
   group: Group,
@@ -295,12 +285,12 @@ function sharedIn(state: State, { id }: Directory, sharers: number, from: string
   );
 }
 
-/** Retired ones first, in the order in which they were; a name has no slash. */
+/** Returns a version's page cursor. Retired versions come first, in order of retirement. A flat name has no slash. */
 function keyOf({ name, retired }: File): string {
   return `${name}/${retired}`;
 }
 
-/** Behind this one a listing goes on. `retired`: 0: it is listed, and the last one of its name. */
+/** The version after which a listing resumes. `retired` is 0 for the current version, which is the last of its name. */
 interface Cursor {
   readonly name: string;
   readonly retired: number;
@@ -311,7 +301,7 @@ function placeAt(after: string): Cursor {
   return { name: after.slice(0, cut), retired: Number.parseInt(after.slice(cut + 1), 10) || 0 };
 }
 
-/** The same for these files only, in the same order. */
+/** Like `contentsOf`, in the same order, but only for these files. */
 function* named(state: State, group: Group, names: readonly string[], after: string | null): Generator<File> {
   const from = after === null ? null : placeAt(after);
   for (const name of [...new Set(names)].sort(compareText)) {
@@ -340,7 +330,9 @@ function* contentsOf(state: State, group: Group, from: Cursor): Generator<File> 
   }
 }
 
-/** Behind the listed file of a name come the versions of the next name. */
+/**
+ * Reports whether a version comes after the cursor. A name's current version is followed by the next name's versions.
+ */
 function isBehind({ name, retired }: Entry, cursor: Cursor): boolean {
   return name !== cursor.name || (cursor.retired !== 0 && (retired === 0 || retired > cursor.retired));
 }

@@ -1,5 +1,5 @@
-// What would happen if an account were suspended or removed, left a group, or lost a computer. Operators see it first, and
-// the rules act on the same selections. Nothing here checks who asks.
+// Plans the effects of suspending or removing an account, removing a member, or retiring a computer. Operators see a
+// plan as a preview, and the rules act on the same selections. Nothing here checks the caller's rights.
 
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
@@ -23,11 +23,11 @@ import type { Alone } from './copy-queries.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
 
-/** With the longest paths, an answer still fits a frame. */
+/** Files named per response, which fits in a frame even with the longest paths. */
 const LISTED_MAX = 100;
 const INVITATIONS_LISTED_MAX = 50;
 
-/** Who looks at a plan. */
+/** The viewer of a plan, which determines the paths that it shows. */
 export interface Viewer {
   readonly seesPaths: (group: Group) => boolean;
   readonly isServer: IsServer;
@@ -35,7 +35,7 @@ export interface Viewer {
   readonly nowMs: number;
 }
 
-/** For a rule, which needs only the numbers. */
+/** The viewer for a rule, which needs only the counts. */
 export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false, nowMs: 0 };
 
 type Lost = Pick<Alone, 'count' | 'files'>;
@@ -45,7 +45,7 @@ export function groupsOf({ groups }: User): Group[] {
   return [...groups].sort((a, b) => compareText(a.id, b.id));
 }
 
-/** All but the spools, which have no rights, and may hold the only copy of an upload. */
+/** Returns the user's daemons except spools, which have no rights and may hold the only copy of an upload. */
 export function computersOf({ daemons }: User): Daemon[] {
   return daemons.items().filter(({ session }) => session?.gateway?.kind !== 'spool');
 }
@@ -55,14 +55,14 @@ export function linksOf(state: State, user: User, groups: readonly Group[] = gro
   return groups.flatMap(({ id }) => state.gateway.linksIn(id)).filter(({ terms }) => terms.maker === user);
 }
 
-/** Those that this computer has made, or may have made. */
+/** Returns the links that were, or may have been, created on this computer. */
 function linksMadeOn(state: State, { user, fingerprint }: Daemon): Link[] {
   return linksOf(state, user).filter(({ terms }) => [fingerprint, ''].includes(terms.computer));
 }
 
 /**
- * What a thief of this computer may have made: also in a browser, which may be logged out by now. So only what the user's
- * other logged-in computers have made is left out.
+ * Returns the links and app passwords that a thief of this computer may have created, even in a browser that has since
+ * logged out. Only those from the user's other logged-in computers are excluded.
  */
 export function grantsAfterTheft(state: State, user: User, stolen: string): { links: Link[]; apps: AppPassword[] } {
   const isSuspect = (computer: string): boolean => {
@@ -97,7 +97,7 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
   };
 }
 
-/** Lists what a suspension records under rules 7. Call it before the computers are retired. */
+/** Returns a record of the files that only this user's computers have. Call it before they are retired. */
 export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
   if (state.version >= RULES_SINCE.retiredHolders) return [];
   const computers = computersOf(user);
@@ -110,7 +110,7 @@ export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
   });
 }
 
-/** The key may be an app password's. @throws MtError NO_SUCH_COMPUTER */
+/** Plans the retirement of a computer or an app password, given its key. @throws MtError NO_SUCH_COMPUTER */
 export function planForgetting(
   state: State,
   user: User,
@@ -139,7 +139,7 @@ export function planForgetting(
   };
 }
 
-/** @throws MtError NO_SUCH_MEMBER, INVALID_ARGUMENT */
+/** Plans a member's removal from a group. @throws MtError NO_SUCH_MEMBER, INVALID_ARGUMENT */
 export function planLeaving(state: State, group: Group, userId: string, viewer: Viewer): LeavingPlan {
   const { user } = requireMemberNamed(group, userId);
   if (user === group.owner) {
@@ -159,7 +159,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
   const groups = groupsOf(user).map((group) => {
     const nextOwner = group.owner === user ? (successor ?? nextOwnerOf(state, group)) : null;
     const ends = group.owner === user && nextOwner === null;
-    // The spools and the store's seat end only with the group.
+    // The spools and the store lose their copies only if the group is deleted.
     const alone = ends
       ? lastCopiesOf(state, group, { user, fingerprint: null })
       : aloneOn(state, group, { own: computersOf(user), leaver: user });
@@ -201,7 +201,7 @@ export function invitationEffects(
   };
 }
 
-/** The field `still_in`: where else the manager would have to shut the user out. */
+/** Returns the field `still_in`: the manager's other groups of which the user is still a member. */
 export function otherManagedGroups(
   state: State,
   { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
@@ -211,7 +211,10 @@ export function otherManagedGroups(
   return still_in.length > 0 ? { still_in } : {};
 }
 
-/** @throws MtError NO_SUCH_MEMBER, FORBIDDEN, INVALID_ARGUMENT */
+/**
+ * Validates and returns the successor of a removed account, or null if none is named.
+ * @throws MtError NO_SUCH_MEMBER, FORBIDDEN, INVALID_ARGUMENT
+ */
 export function requireSuccessor(state: State, leaver: User, id: string | null | undefined): User | null {
   if (id === null || id === undefined) return null;
   const successor = requirePerson(state, id);
@@ -245,7 +248,7 @@ function withRecorded(state: State, group: Group, user: User, alone: Lost): Lost
   };
 }
 
-/** Names up to LISTED_MAX files over all of its calls, and counts the others. */
+/** Returns a function that names up to LISTED_MAX files over all of its calls, and counts the rest. */
 function makeNamer({ seesPaths }: Viewer): (group: Group, lost: Lost) => Copies {
   let room = LISTED_MAX;
   return (group, lost) => {
@@ -262,7 +265,7 @@ function first(lost: Lost, count: number): File[] {
   return files;
 }
 
-/** Whether the daemon runs on the server's own computer. */
+/** Reports whether the daemon runs on the server's own computer. */
 export function isOnServer({ store }: State, { user, fingerprint, session }: Daemon, isServer: IsServer): boolean {
   return (
     user.isStore || fingerprint === store?.beside || (session !== null && !session.gateway && isServer(session.id))

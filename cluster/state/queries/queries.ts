@@ -1,6 +1,5 @@
-// Reads by a session, in the shapes of codec/tracker/tracker-rpc.ts: each checks who asks and what they may see, and changes nothing.
-// Listings come in pages by key order; `next` is the last key of a page, and passing it as `after` goes on behind it, whatever has
-// come or gone meanwhile.
+// A session's queries (codec/tracker/tracker-rpc.ts). Each is read-only and checks the caller's rights. Listings are
+// paged by key: passing a page's `next` as `after` resumes after it, whatever was added or removed meanwhile.
 
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
@@ -32,7 +31,7 @@ import { FilePage } from './file-pages.ts';
 import { storeProblemField } from './store-problem.ts';
 import { computersWith, onePerComputer, storedField } from './store-queries.ts';
 
-/** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
+/** Selects a page: at most `limit` rows after the key `after`, or from the start if that is null. */
 export interface PageParams {
   readonly after: string | null;
   readonly limit: number;
@@ -45,8 +44,8 @@ export interface FileParams extends GroupParams {
 }
 
 /**
- * Pieces that the daemon of a session can serve of a file that it shares whole, while that is not all of them (its file is damaged,
- * or 0: gone or changed); null: all. Heartbeats tell it; the state does not know.
+ * Returns how many pieces of a complete share a session's daemon can still serve: null for all, fewer if its file is
+ * damaged, 0 if it is gone or changed. This comes from heartbeats, not from the state.
  */
 export type MissingPiecesOf = (session: string, groupId: string, fileName: string) => number | null;
 export const noMissingPieces: MissingPiecesOf = () => null;
@@ -87,7 +86,7 @@ export function listGroups(state: State, actor: Actor, { after, limit: asked }: 
   };
 }
 
-/** The field that says who added the member, if anybody did. */
+/** Returns the field `added`, which names who added the member, if anybody did. */
 export function additionOf({ displayNames }: State, member: Member | undefined): { added?: Addition } {
   if (!member?.added) return {};
   const { by, at } = member.added;
@@ -125,7 +124,7 @@ export function listRequests(state: State, actor: Actor, { group_id, after, limi
   };
 }
 
-/** Over all groups that the user manages: by group, then by user. */
+/** Returns a page of the join requests to all groups that the user manages, by group, then by user. */
 export function listOwnRequests(state: State, actor: Actor, { after, limit }: PageParams) {
   const { daemon } = requireSession(state, actor);
   const own = managedFrom(daemon).sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -146,7 +145,7 @@ export interface InvitationsParams extends PageParams {
 }
 
 /**
- * The invitations that can still be used: the user's own, or all into one group.
+ * Returns a page of usable invitations: the user's own, or all to one group.
  * @param elapsedMs the cluster's current time, since `state.elapsed` advances only when the log is written.
  */
 export function listInvitations(
@@ -198,7 +197,7 @@ export function listFiles(
   };
 }
 
-/** The listed files by name, from `from` on. */
+/** Yields the listed files by name, starting at `from`. */
 export function* filesOf(state: State, group: Group, from = ''): Generator<File> {
   const source: Walk<Directory, Entry> = {
     separator: '\u2215',
@@ -210,7 +209,7 @@ export function* filesOf(state: State, group: Group, from = ''): Generator<File>
     if (entry.kind === 'file') yield entry as File;
 }
 
-/** There may be 100,000: an object for each would take as long as all the rest. */
+/** Returns a file listing by column. There may be 100,000 files, and an object for each would double the time. */
 export function fileColumns(files: readonly File[], missingPiecesOf: MissingPiecesOf): FileColumns {
   const treeSizes = files.map(({ treeSize }) => treeSize ?? undefined);
   return {
@@ -228,8 +227,9 @@ export function fileColumns(files: readonly File[], missingPiecesOf: MissingPiec
 }
 
 /**
- * One row a daemon that can serve now. The state does not know what heartbeats tell:
- * @param piecesOf verified pieces of a daemon that has the file in part. @param openOf whether others can dial the daemon.
+ * Returns a page of the daemons that can serve a file now. The callbacks supply data from heartbeats.
+ * @param piecesOf the verified pieces of a daemon with a partial copy.
+ * @param openOf whether others can dial the daemon.
  */
 export function listSeeders(
   state: State,
@@ -259,7 +259,7 @@ export function listSeeders(
   };
 }
 
-/** The sessions of the caller, by fingerprint. */
+/** Returns a page of the caller's sessions, by fingerprint. */
 export function listSessions(state: State, actor: Actor, { after, limit }: PageParams) {
   const { user } = requireSession(state, actor).daemon;
   const sessions = [];
@@ -272,7 +272,7 @@ export function listSessions(state: State, actor: Actor, { after, limit }: PageP
   return { sessions, next: nextOf(sessions, limit, ({ fingerprint }) => fingerprint) };
 }
 
-/** A sharer as peers dial it; null while its daemon is offline or has nothing of the file to give. */
+/** Returns a sharer's contact details, or null while its daemon is offline or can serve none of the file. */
 export function peerInfo(file: File, share: Sharer, missingPiecesOf = noMissingPieces): PeerInfo | null {
   const { session, user, fingerprint } = share.daemon;
   const left = leftOf(file, share, missingPiecesOf);
@@ -280,7 +280,10 @@ export function peerInfo(file: File, share: Sharer, missingPiecesOf = noMissingP
   return { user_id: user.id, fingerprint, address: addressOf(session), complete: share.complete && left === null };
 }
 
-/** Of a whole share only: what a download under way has is another matter. */
+/**
+ * Returns how many pieces of a damaged complete share remain. Returns null for an intact share or a download in
+ * progress.
+ */
 export function leftOf(file: File, { complete, daemon }: Sharer, missingPiecesOf: MissingPiecesOf): number | null {
   return complete && daemon.session ? missingPiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
@@ -304,7 +307,7 @@ function managersGroup(state: State, actor: Actor, groupId: string): Group {
   return group;
 }
 
-/** The groups that the user manages, and may use on this computer. */
+/** Returns the groups that the user manages and may use on this computer. */
 export function managedFrom(daemon: Daemon): Group[] {
   return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isRetiredFrom(group, daemon));
 }
@@ -323,13 +326,13 @@ export function seedersOnline(file: File, missingPiecesOf: MissingPiecesOf): num
   return count;
 }
 
-/** How many computers have all of it, online or not. */
+/** Counts the computers with a complete copy, online or not. */
 export function copiesOf(file: File, missingPiecesOf: MissingPiecesOf): number {
   if (missingPiecesOf === noMissingPieces) return computersWith(file.group.storeMember?.user.store, file.sharers);
   return onePerComputer(holdersOf(file, missingPiecesOf)).length;
 }
 
-/** Daemons that have all of it, online or not. */
+/** Returns the daemons with a complete copy, online or not. */
 export function holdersOf(file: File, missingPiecesOf: MissingPiecesOf): Daemon[] {
   const holders: Daemon[] = [];
   for (const share of file.sharers.values()) {
@@ -338,7 +341,7 @@ export function holdersOf(file: File, missingPiecesOf: MissingPiecesOf): Daemon[
   return holders;
 }
 
-/** A page that is not full was the last one. */
+/** Returns the cursor of the next page, or null if this page is not full and so is the last. */
 export function nextOf<T>(rows: readonly T[], limit: number, keyOf: (row: T) => string): string | null {
   const last = rows[rows.length - 1];
   return last === undefined || rows.length < limit ? null : keyOf(last);

@@ -1,4 +1,4 @@
-// Reads by a session as those in queries.ts: of the versions of a file and of a group's past.
+// A session's queries on a file's versions and a group's history. See queries.ts.
 
 import { HISTORY_LATEST_EVENTS, type HistoryType } from '../../../codec/tracker/file-reads.ts';
 import { requireFile } from '../access/guards.ts';
@@ -20,7 +20,7 @@ import {
   seedersOnline,
 } from './queries.ts';
 
-/** Newest first. Of a removed file those that it had. */
+/** Lists a file's versions, newest first, even if the file was removed. */
 export function listVersions(
   state: State,
   actor: Reader,
@@ -49,7 +49,7 @@ export function listVersions(
   return { versions: versions.reverse() };
 }
 
-/** A group's past, oldest first; of one file, when it is named. */
+/** Returns a page of a group's history, oldest first, optionally for one file only. */
 export function history(
   state: State,
   actor: Reader,
@@ -88,7 +88,7 @@ export function describeEvent(state: State, groupId: string, event: HistoryEvent
   };
 }
 
-/** Who has changed a membership. The audit trail has that, in the rows of the same log entry. */
+/** Returns who changed a membership, from the audit rows of the same log entry. */
 function authorOf(state: State, groupId: string, { type, at, log_index, user }: HistoryEvent) {
   if (type !== 'joined' && type !== 'left' && type !== 'role_changed') return {};
   const [row] = state.audit.beyond([at, log_index, -1], false, 1, ['group_id', groupId]);

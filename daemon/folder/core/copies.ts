@@ -1,19 +1,22 @@
-// Which contents a row counts as having, and why it gives one up.
+// Which contents a row counts as having, and why it releases one.
 //
-//   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change has not been judged yet
-//   withheld   a user's change has replaced them and may still be published: it is ignored, held, being written or refused for now
+//   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change has not been reconciled
+//   yet
+//   withheld   a user's change has replaced them and may still be published: it is ignored, held, being written or
+//   refused for now
 //   gone       anything else. Only this lets the trackers make an earlier version current
 //
-// Holdings are declared by content, and archived versions count, so neither a move nor the archiving of a deleted file needs a declaration.
+// Holdings are declared by content, and archived versions count, so neither a move nor the archiving of a deleted file
+// needs a declaration.
 
 import type { Row } from './entries.ts';
 import { hasContent, isIntact, isSame } from './entries.ts';
 import { UNDER_WAY, UNJUDGED } from './states.ts';
 
-/** The content for which the trackers should count this row as a copy. */
+/** Returns the content for which the trackers should count this row as a copy. */
 export function heldBy({ base, local, state, problem, marks }: Row): string | null {
   if (!base || marks.stopped || !hasContent(base.local)) return null;
-  // A row that is being retried was judged before, and so was an ignored one.
+  // A row that is being retried was reconciled before, and so was an ignored one.
   const isWaiting = UNJUDGED.includes(state) || state === 'waiting' || state === 'moving' || state === 'leaving';
   const isUndecided = isWaiting && problem === null && marks.rule === undefined;
   return isSame(local, base.local) || isUndecided || local?.kind === 'problem' ? base.local.content : null;
@@ -33,13 +36,13 @@ export function withheldBy(row: Row): string | null {
   return isPending ? base.local.content : null;
 }
 
-/** Whether the row has a new or changed content that nothing marks as private or corrupt. */
+/** Reports whether the row has a new or changed content that nothing marks as private or corrupt. */
 export function isOfferedChange(row: Row): boolean {
   const { stopped, withheld, corrupt, purge } = row.marks;
   return hasContent(row.local) && !isIntact(row) && !stopped && !withheld && !corrupt && !purge?.waits;
 }
 
-/** The group's content at this path, if the row has come to rest without it. */
+/** Returns the group's content at this path, if the row has come to rest without it. */
 export function wantedBy(row: Row): string | null {
   const { remote, state } = row;
   if (!hasContent(remote) || state === 'synced' || UNDER_WAY.includes(state)) return null;

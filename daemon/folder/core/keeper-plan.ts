@@ -13,16 +13,19 @@ import type { Neighbours, Share } from './shared-disk.ts';
 export const OTHERS_MIN = 2;
 /** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
 const RESERVE_FOR_NEW = 1 / 10;
-/** What a group archived more recently comes before the current files of other groups, so that none can wipe out another's undo. */
+/**
+ * Versions archived within this period take priority over other groups' current files, so that no group can erase
+ * another's undo history.
+ */
 const PROTECTED_MS = 7 * 24 * 60 * 60_000;
-/** Per plan. The next plan continues. */
+/** Evictions in one plan. The next plan continues. */
 const EVICTIONS_MAX = 1_000;
 
 /** The options of `mt keep`. */
 export interface KeepOptions {
-  /** null: as much as the disk has. */
+  /** The quota. null: as much as the disk has. */
   readonly roomBytes: number | null;
-  /** Only files that fewer than this many other keepers have; null: all. */
+  /** Keep only files that fewer than this many other keepers have; null: all. */
   readonly copies: number | null;
   /** Earlier versions to keep of each file, however old. */
   readonly versions: number;
@@ -35,28 +38,31 @@ export interface Content extends Sized {
   readonly isCurrent: boolean;
   /** A retired version that a snapshot needs. */
   readonly inSnapshot?: boolean;
-  /** When it was removed or replaced, in Unix ms. */
+  /** When the version was removed or replaced, in Unix ms. */
   readonly retiredAtMs: number | null;
-  /** Other daemons that have all of it; those of them that are keepers; those that are online. */
+  /**
+   * How many other daemons have the whole content. `keepers` and `seeders` count the keepers and the online daemons
+   * among them.
+   */
   readonly copies: number;
   readonly keepers: number;
   readonly seeders: number;
-  /** Only these can confirm a copy. A two-way folder is a keeper too. */
+  /** The online keepers, which alone can confirm a copy. A two-way folder is a keeper too. */
   readonly keepersOnline: number;
-  /** `kept` may be evicted, `pinned` may not. null: it is not on this computer. */
+  /** The state of the local copy. `kept` may be evicted, `pinned` may not. null: it is not on this computer. */
   readonly here: 'kept' | 'pinned' | 'fetching' | null;
 }
 
 export interface PlannedEviction<C extends Content> {
   readonly content: C;
-  /** How many other daemons must have it. */
+  /** How many other daemons must have the content. */
   readonly others: number;
-  /** Its time is over. Otherwise the quota needs its place. */
+  /** The retention period is over. Otherwise the eviction serves the quota. */
   readonly isExpired?: true;
 }
 
 export interface Plan<C extends Content> {
-  /** By priority. They all fit once the evictions are done. */
+  /** The contents to fetch, by priority. All fit once the evictions are done. */
   readonly fetch: readonly C[];
   readonly evict: readonly PlannedEviction<C>[];
   /** Running downloads that are no longer wanted. */
@@ -67,7 +73,7 @@ export interface Plan<C extends Content> {
   readonly sourceless: number;
   /** Likewise for retired versions. */
   readonly retiredSourceless: number;
-  /** Only with `neighbours`. */
+  /** The report for the other keepers on the disk. Present only if the input has `neighbours`. */
   readonly share?: Share;
 }
 
@@ -79,7 +85,10 @@ export interface PlanInput<C extends Content> {
   readonly nowMs: number;
   /** Differs between keepers, so that they start with different files. */
   readonly salt: number;
-  /** Of a folder of the store, which evicts neither a current version nor one that a snapshot needs. */
+  /**
+   * The other keepers on the disk. Set only for a folder of the store, which evicts neither a current version nor one
+   * that a snapshot needs.
+   */
   readonly neighbours?: Neighbours | undefined;
   /** How far the disk's free space is below its reserve. That much must be freed before anything fits. */
   readonly deficitBytes?: number;
@@ -126,7 +135,10 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
   return { ...plan, share: { spare, isLacking, neededBytes: neededFor(short, ownBytes, neighbours.spareBytes) } };
 }
 
-/** What the others must free for the files that can be made to fit, smallest first. No version is deleted for a file that would not fit anyway. */
+/**
+ * Returns the bytes that other keepers must free for the files that can be made to fit, smallest first. No version is
+ * deleted for a file that would not fit anyway.
+ */
 function neededFor(short: readonly Content[], ownBytes: number, othersBytes: number): number {
   let wantedBytes = 0;
   for (const bytes of short.map(peakOf).sort((a, b) => a - b))
@@ -134,7 +146,7 @@ function neededFor(short: readonly Content[], ownBytes: number, othersBytes: num
   return wantedBytes > 0 ? Math.max(0, wantedBytes - ownBytes) : 0;
 }
 
-/** Which retired versions this keeper should have. */
+/** Returns a predicate for the retired versions that this keeper should have. */
 function retention(
   contents: readonly Content[],
   { versions }: KeepOptions,
@@ -158,7 +170,7 @@ function retention(
   };
 }
 
-/** Ties are ordered differently by each keeper. */
+/** Sorts contents by their number of copies, fewest first. Each keeper breaks ties differently. */
 function rarestFirst<C extends Content>(files: readonly C[], salt: number): C[] {
   const keyed = files.map((content) => ({ content, key: fnv1a(content.fileName, salt) }));
   keyed.sort((a, b) => a.content.copies - b.content.copies || a.key - b.key);
@@ -176,9 +188,9 @@ class Budget<C extends Content> {
   readonly evictions: PlannedEviction<C>[] = [];
   freeBytes: number;
   readonly #othersMin: number;
-  /** In the order of eviction. */
+  /** The evictable contents, in the order of eviction. */
   #candidates: C[];
-  /** Most copies first. */
+  /** The running downloads, those with the most copies first. */
   readonly #downloads: readonly C[];
   /** The bytes that can be freed for a file, by its number of copies. */
   readonly #evictableBytes = new Map<number, number>();
@@ -204,12 +216,12 @@ class Budget<C extends Content> {
     this.#candidates = [...retired, ...kept.filter(({ isCurrent }) => isCurrent).sort((a, b) => b.copies - a.copies)];
   }
 
-  /** What this plan has not evicted, and could. */
+  /** The contents that this plan could still evict. */
   get evictable(): readonly C[] {
     return this.#candidates;
   }
 
-  /** Evicts for other groups, so the space does not become this keeper's. */
+  /** Evicts spare versions for other groups. The freed space is not added to this keeper's budget. */
   give(bytes: number, isSpare: (content: C) => boolean): void {
     const given = minimalSubset(this.#candidates.filter(isSpare), bytes).slice(0, EVICTIONS_MAX);
     this.#evict(given, 0);
@@ -221,8 +233,9 @@ class Budget<C extends Content> {
   }
 
   /**
-   * When the quota is exceeded, downloads are cancelled before anything is evicted.
-   * @param cancelled downloads that end in any case. @returns the further ones to cancel.
+   * Cancels downloads until the quota holds, which precedes any eviction.
+   * @param cancelled downloads that are cancelled in any case.
+   * @returns the additional ones to cancel.
    */
   stopDownloads(cancelled: ReadonlySet<C>): C[] {
     this.freeBytes += totalCost([...cancelled]);
@@ -243,7 +256,10 @@ class Budget<C extends Content> {
     }
   }
 
-  /** @returns false if it does not fit, even after all evictions that its rarity justifies. */
+  /**
+   * Reserves space for a content, evicting others if necessary.
+   * @returns false if it does not fit, even after all evictions that its rarity justifies.
+   */
   makeRoom(content: C): boolean {
     const missing = peakOf(content) - this.freeBytes;
     if (missing > 0) {
@@ -276,7 +292,7 @@ class Budget<C extends Content> {
   }
 }
 
-/** The shortest prefix that costs at least `bytes`. */
+/** Returns the shortest prefix that costs at least `bytes`. */
 function prefixOf<C extends Content>(contents: readonly C[], bytes: number): C[] {
   let left = bytes;
   return contents.filter((content) => {
@@ -286,7 +302,10 @@ function prefixOf<C extends Content>(contents: readonly C[], bytes: number): C[]
   });
 }
 
-/** That prefix without the contents that it can spare, last ones first. Otherwise the next plan would fetch them again. */
+/**
+ * Returns `prefixOf` without the contents that are not needed to reach `bytes`, dropping the last ones first. Otherwise
+ * the next plan would fetch them again.
+ */
 function minimalSubset<C extends Content>(contents: readonly C[], bytes: number): C[] {
   const prefix = prefixOf(contents, bytes);
   let excess = totalCost(prefix) - bytes;

@@ -66,7 +66,7 @@ export class Engine {
   #isCloned = false;
   #isSuperseded = false;
 
-  /** The first round starts at once. */
+  /** Creates the engine, and starts its first round. */
   constructor(settings: FolderSettings, ports: EnginePorts) {
     this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
     this.#parts = buildParts(this.#space);
@@ -96,7 +96,7 @@ export class Engine {
     return this.#tasks.isBusy;
   }
 
-  /** Whether its files are on their way to another directory. */
+  /** Whether the folder's files are being moved to another directory. */
   get isMoving(): boolean {
     return this.#move.isPending;
   }
@@ -107,12 +107,15 @@ export class Engine {
     return this.#loop.isUnannounced && !failure && !trackerError && trackers.epoch() !== null && !this.isMoving;
   }
 
-  /** Whether a keeper's plan is under way or owed. */
+  /** Whether a keeper's plan is under way or pending. */
   get isPlanning(): boolean {
     return this.#keeper.isBusy;
   }
 
-  /** @param probe what the trackers said just now: the group's revision, or why they could not be asked. */
+  /**
+   * Returns the folder's status.
+   * @param probe the result of a fresh tracker query: the group's revision, or the error.
+   */
   status(probe: number | MtError): FolderStatus {
     const isPlanning = this.#keeper.isBusy || this.#parts.budget.isAwaitingCollection;
     const isWorking = this.#tasks.hasWork || this.isMoving || isPlanning || !this.#loop.isSettled;
@@ -124,18 +127,20 @@ export class Engine {
     return this.#tasks.nextChange(withinMs, ...signals);
   }
 
-  /** Asks for a round. */
+  /** Requests a round. */
   wake(): void {
     if (!this.#isCloned) this.#tasks.wake();
   }
 
-  /** Has the folder report to the trackers before its first scan, so that `mt wait` on another computer waits for it. */
+  /**
+   * Makes the folder report to the trackers before its first scan, so that `mt wait` on another computer waits for it.
+   */
   announce(): void {
     this.#loop.mustAnnounce = true;
     this.wake();
   }
 
-  /** A watcher's event. @param isDeep everything below the path may have changed too. */
+  /** Handles a watcher's event. @param isDeep everything below the path may have changed too. */
   onDiskEvent(diskPath: string, isDeep: boolean): void {
     this.#parts.scanner.notify(diskPath, isDeep);
     this.#maintenance.onEvent(diskPath);
@@ -143,7 +148,7 @@ export class Engine {
     if (!this.#space.failure) this.#tasks.wakeAt(this.#parts.scanner.bursts.dueMs);
   }
 
-  /** An event of `watch_tree`. */
+  /** Handles an event of `watch_tree`. */
   onTreeEvent({ revision, sources }: { revision: number; sources: boolean }): void {
     if (this.signal.aborted) return;
     if (sources) this.#tasks.wakeAt(this.#maintenance.onSources());
@@ -160,19 +165,19 @@ export class Engine {
     if (isChanged || !this.#loop.isSettled) this.wake();
   }
 
-  /** Notifications may have been missed, also about the end of the membership. */
+  /** Handles a gap in the trackers' notifications, which may have hidden the end of the membership too. */
   onGap(): void {
     this.#parts.committer.isFeedCurrent = false;
     this.#maintenance.onGap();
     this.wake();
   }
 
-  /** To be called every few seconds. */
+  /** Starts a round if a retry or periodic work is due. Call it every few seconds. */
   onTick(): void {
     if (this.#space.failure || this.#space.trackerError || this.#maintenance.isDue()) this.wake();
   }
 
-  /** A single share is served from inside the folder now. */
+  /** Requests the import of a single share that is now served from inside the folder. */
   onShared(): void {
     // The trackers' notification may come later. Until then the file would seem to be missing from the group.
     this.#parts.committer.isFeedCurrent = false;
@@ -180,7 +185,10 @@ export class Engine {
     this.wake();
   }
 
-  /** No folder runs while a copy of this daemon is online in its place: other members would look for its files there. */
+  /**
+   * Stops or resumes the folder. No folder runs while a copy of this daemon is online in its place: other members would
+   * look for its files there.
+   */
   setSuperseded(isSuperseded: boolean): void {
     this.#isSuperseded = isSuperseded;
     this.onGap();
@@ -272,7 +280,7 @@ export class Engine {
     return this.#tasks.change(() => {});
   }
 
-  /** A file with this content was not as `view.holdings` described it. */
+  /** Rechecks the files with this content, after one did not match `view.holdings`. */
   reportChanged(hash: string): void {
     const { holdings, scanner, archive } = this.#parts;
     for (const { path } of holdings.find(hash)) {
@@ -282,7 +290,10 @@ export class Engine {
     }
   }
 
-  /** Fresh proof for another daemon. The answer is empty if the folder confirms nothing at present. */
+  /**
+   * Checks these copies, as fresh proof for another daemon. The result is empty if the folder confirms nothing at
+   * present.
+   */
   confirm(copies: readonly Claim[]): boolean[] {
     return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
   }
@@ -292,25 +303,27 @@ export class Engine {
     return new LinkKeeping(this.#parts, { id, bytesMax }, (work) => this.#tasks.change(work));
   }
 
-  /** Its copies may be needless now. Every collection of the archive finds that out, and this brings the next one forward. */
+  /**
+   * Brings the next archive collection forward, since the copies for an expired or revoked link may be redundant now.
+   */
   onLinkEnded(): void {
     this.#maintenance.onLinkEnded();
     this.wake();
   }
 
-  /** Tells the trackers anew whether this daemon has these contents. */
+  /** Reports to the trackers again whether this daemon has these contents. */
   declare(hashes: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
       for (const hash of hashes) this.#space.contents.claim(hash);
     });
   }
 
-  /** Ends the sharing of a path until its file changes. The caller tells the trackers. */
+  /** Stops sharing a path until its file changes. The caller notifies the trackers. */
   stopSharing(path: string): Promise<void> {
     return this.#tasks.change(() => stopSharing(this.#space, path));
   }
 
-  /** For `mt free`, after these paths were deselected. */
+  /** Allows the eviction of these paths, which `mt free` has deselected. */
   letLeave(paths: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
       for (const path of paths) letLeave(this.#space, path);
@@ -324,14 +337,18 @@ export class Engine {
   }
 
   /**
-   * The scrub found other bytes than the row describes. @param manifest of those bytes; null if they cannot be read.
+   * Marks a file in which the scrub found other bytes than the row describes.
+   * @param manifest of those bytes; null if they cannot be read.
    * @returns false if the file has a new stamp.
    */
   markCorrupt(row: Row, manifest: Uint8Array | null): Promise<boolean> {
     return this.#tasks.change(() => markCorrupt(this.#parts, row, manifest));
   }
 
-  /** @returns the hold that the action has answered, and the files that an undo moves to the archive. */
+  /**
+   * Turns the guard on or off, or confirms or undoes the held changes.
+   * @returns the hold that the action has resolved, and the files that an undo moves to the archive.
+   */
   guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: Hold | null; archived: string[] }> {
     const { guard } = this.#parts;
     return this.#tasks.change(async () => {
@@ -355,7 +372,8 @@ export class Engine {
   }
 
   /**
-   * This computer's user has changed the group's rules, and so means to publish what a .gitignore has kept private here.
+   * Records that this computer's user has changed the group's rules, and so means to publish what a .gitignore has kept
+   * private here.
    * @param rules the added `!` rules, or the directive that `--gitignore off` has removed.
    */
   liftGitignore(rules: readonly string[]): Promise<void> {
@@ -366,7 +384,10 @@ export class Engine {
     });
   }
 
-  /** Call it once the folder has the inherited local rules, without which it would release their entries. */
+  /**
+   * Adopts another folder's private marks and kept rules. Call it once the folder has the inherited local rules,
+   * without which it would release their entries.
+   */
   inherit(inheritance: Inheritance): Promise<void> {
     return this.#tasks.change(() => {
       inherit(this.#space.db, inheritance);
@@ -382,7 +403,7 @@ export class Engine {
     });
   }
 
-  /** Stores values that the folder's database keeps for others. */
+  /** Stores values that the folder's database keeps for code outside the engine. */
   async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
     await this.#tasks.change(() => this.#space.db.updateProgress(values));
   }
@@ -408,7 +429,7 @@ export class Engine {
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
       await this.#importer.run();
-      // After a failure, another round tells the trackers that it is over.
+      // After a failure, another round reports the recovery to the trackers.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
       this.#tasks.wakeAt(Math.min(this.#parts.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));

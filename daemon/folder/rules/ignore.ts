@@ -29,7 +29,7 @@ const FIXED_NAME = /(?:^|\/)(?:(\.git|git~\d)|(\.mt-kept|mt-kep~\d)|\.mt-tmp-[^/
 /** HFS+ skips these code points when it compares names. */
 const INVISIBLE = /[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]/g;
 
-/** SQLite's sidecar files. A directory such as `lab-journal` is none. */
+/** SQLite's sidecar files. A directory such as `lab-journal` is not one. */
 const SIDECARS = ['*-wal', '*-shm', '*-journal', '!*-wal/', '!*-shm/', '!*-journal/'];
 const UNFINISHED = ['part', 'partial', 'crdownload', 'download', 'tmp', 'TMP', 'temp', 'swp', 'swx'].map(
   (end) => `*.${end}`,
@@ -131,7 +131,7 @@ export class IgnoreRules {
     this.#hasCustom = custom.length + kept.length > 0;
   }
 
-  /** Equal for equal rules. */
+  /** A string that is equal for equal rules. */
   get key(): string {
     return JSON.stringify(this.#sources);
   }
@@ -140,12 +140,12 @@ export class IgnoreRules {
     return new IgnoreRules({ ...this.#sources, group });
   }
 
-  /** The patterns of the `!` rules that the owner or this computer's user has set, without the `!`. */
+  /** Returns the patterns of the `!` rules that the owner or this computer's user has set, without the `!`. */
   negationsOf(source: 'group' | 'local'): string[] {
     return this.#sources[source].flatMap((pattern) => (pattern.startsWith('!') ? pattern.slice(1) : []));
   }
 
-  /** The rule that excludes the path or one of its ancestors. */
+  /** Returns the rule that excludes the path or one of its ancestors. */
   ignoredBy(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): string | null {
     const fixed = fixedRuleOf(path) ?? this.#boundaryOf(path, isDirectory);
     if (fixed) return fixed;
@@ -159,7 +159,10 @@ export class IgnoreRules {
     });
   }
 
-  /** The rules that ignore the path's last level: the deciding one of each source, and every path rule, since a rename can lose those. */
+  /**
+   * Returns the rules that ignore the path's last level: the deciding one of each source, and every path rule, since a
+   * rename can lose those.
+   */
   matchesAt(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): Match[] {
     const mayBeDefault = this.#mayMatchDefault.test(path);
     const builtIn = this.#boundaryOf(path, isDirectory) ?? (mayBeDefault && this.#junk.judge(path, isDirectory));
@@ -180,7 +183,7 @@ export class IgnoreRules {
     return found;
   }
 
-  /** The .gitignore line that ignores the path's last level, unless a `!` rule overrides it. */
+  /** Returns the .gitignore line that ignores the path's last level, unless a `!` rule overrides it. */
   gitignoreRuleAt(path: string, isDirectory: boolean, gitignores: GitignoreLookup): string | null {
     const rule = this.usesGitignore ? gitignoreRuleOf(gitignores, path, isDirectory) : null;
     return rule && this.#local.judge(path, isDirectory) !== false && this.#group.judge(path, isDirectory) !== false
@@ -188,12 +191,15 @@ export class IgnoreRules {
       : null;
   }
 
-  /** The path rules that may match below a directory. With one such as `build/**`, nothing that is moved out of `build` would ever sync. */
+  /**
+   * Returns the path rules that may match below a directory. With one such as `build/**`, nothing that is moved out of
+   * `build` would ever sync.
+   */
   reachingInto(directory: string): Match[] {
     return this.#pathRules.filter(({ rule }) => reachesInto(rule, directory) && !matches(rule, directory, true));
   }
 
-  /** The rule by which the path is no part of this folder. */
+  /** Returns the rule by which the path is not part of this folder. */
   #boundaryOf(path: string, isDirectory: boolean): string | null {
     const { isDeep, nested, data = [] } = this.#sources;
     const isWithin = (root: string): boolean => root === path || isBelow(path, root);
@@ -221,37 +227,40 @@ export class IgnoreRules {
   }
 }
 
-/** Whether programs give this name to a file that they are still writing. */
+/** Reports whether programs give this name to a file that they are still writing. */
 export function isTemporaryName(name: string): boolean {
   return new Matcher([...UNFINISHED, ...EDITORS]).judge(name, false) !== null;
 }
 
 let junkMatcher: Matcher | undefined;
 
-/** Whether a default rule for temporary and system files matches the name. A keeper has no such rules. */
+/** Reports whether a default rule for temporary and system files matches the name. A keeper has no such rules. */
 export function isJunkName(name: string, isDirectory: boolean): boolean {
   junkMatcher ??= new Matcher(JUNK);
   return Boolean(junkMatcher.judge(name, isDirectory));
 }
 
-/** Whether this default rule is for files that a program keeps while it works. */
+/** Reports whether this default rule is for files that a program keeps while it works. */
 export function isTemporaryRule(rule: string): boolean {
   return [UNFINISHED, EDITORS, SIDECARS].some((list) => list.includes(rule));
 }
 
-/** Whether a file that this rule ignores may be deleted with its directory. */
+/** Reports whether a file that this rule ignores may be deleted with its directory. */
 export function isOsMetadataRule(rule: string): boolean {
   return OS_METADATA.includes(rule);
 }
 
-/** A `!` rule whose last name is literal, or is a default's pattern within some directory. */
+/**
+ * Reports whether the pattern is a `!` rule whose last name is literal, or is a default's pattern within some
+ * directory.
+ */
 function isExceptionTo(defaults: readonly string[], pattern: string): boolean {
   if (!pattern.startsWith('!')) return false;
   const name = lastName(pattern.slice(1).replace(/\/$/, ''));
   return !/[*?[]/.test(name.replaceAll(/\\./g, '')) || (name !== pattern.slice(1) && defaults.includes(name));
 }
 
-/** Matches every path in which some name fits the last name of a default pattern. */
+/** Returns a regular expression that matches every path in which some name fits the last name of a default pattern. */
 function expressionOf(pattern: string): string {
   const name = pattern
     .replace(/^[!\\]/, '')
@@ -262,18 +271,21 @@ function expressionOf(pattern: string): string {
   return name.startsWith('*') ? `${parts.slice(1).join('[^/]*')}(?:/|$)` : `(?:^|/)${parts.join('[^/]*')}(?:/|$)`;
 }
 
-/** The fixed rule that excludes the path or one of its ancestors. */
+/** Returns the fixed rule that excludes the path or one of its ancestors. */
 export function fixedRuleOf(path: string): string | null {
   const fixed = FIXED_NAME.exec(path.replaceAll(INVISIBLE, ''));
   return fixed && (fixed[1] ? '.git' : fixed[2] ? PRIVATE_DIRECTORY : `${TEMPORARY_PREFIX}*`);
 }
 
-/** A keeper holds whatever members shared on purpose, such as `notes.tmp`. */
+/**
+ * Returns the default patterns for temporary and system files. A keeper holds whatever members shared on purpose, such
+ * as `notes.tmp`.
+ */
 function junkOf({ mode }: RuleSources): string[] {
   return mode === 'receive' ? [] : JUNK;
 }
 
-/** Outside a team group, a keeper takes hidden files only at the top. */
+/** Returns the default patterns for hidden files. Outside a team group, a keeper takes hidden files only at the top. */
 function hiddenOf({ mode, isTeam }: RuleSources): string[] {
   if (isTeam) return [];
   return mode === 'receive' ? ['.*/', '*/**/.*'] : ['.*'];

@@ -15,7 +15,7 @@ import type { FolderSettings } from './settings.ts';
 /** Limits what a keeper holds. */
 export interface Quota {
   want(row: Row): 'fetch' | 'hold' | 'evict';
-  /** How many other daemons must have a content before it is evicted. */
+  /** Returns how many other daemons must have a content before it is evicted. */
   othersFor(hash: string): number;
   /** Whether a deferred row may be one that the folder should have. The applied revision waits for it. */
   readonly isBehind: boolean;
@@ -72,7 +72,9 @@ export function policyOf(
   };
 }
 
-/** Whether the disk has an entry that no selection removes: it is ignored, or the user has made or changed it. */
+/**
+ * Reports whether the disk has an entry that no selection removes: it is ignored, or the user has made or changed it.
+ */
 function staysUnselected(row: Row): boolean {
   const { base, local, state, marks } = row;
   if (!local || isOsMetadata(row)) return false;

@@ -14,7 +14,7 @@ export interface MoveSource {
 }
 
 export interface FolderRecord {
-  /** Names its marker and its database. */
+  /** Names the folder's marker and its database. */
   readonly id: string;
   readonly userId: string;
   readonly groupId: string;
@@ -36,7 +36,7 @@ export interface FolderRecord {
   readonly movingFrom: (MoveSource & { readonly later?: readonly MoveSource[] }) | null;
   /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
   readonly isUpgraded?: boolean;
-  /** A top folder has chosen its directory, and the user has not named another one. */
+  /** A top folder has chosen the folder's directory, and the user has not named another one. */
   readonly isArrived?: boolean;
 }
 
@@ -71,7 +71,7 @@ export const DEFAULT_SETTINGS: Pick<
   movingFrom: null,
 };
 
-/** A two-way folder is a keeper only if `mt keep` gave it an option. */
+/** Reports whether the folder is a keeper. A two-way folder is a keeper only if `mt keep` gave it an option. */
 export function isKeeper({ isActive, mode, keep }: FolderRecord): boolean {
   const hasOptions = keep.roomBytes !== null || keep.copies !== null || keep.versions > 0;
   return isActive && (mode === 'receive' || (mode === 'two-way' && hasOptions));

@@ -49,7 +49,7 @@ export interface FolderParts
 export class Folder {
   readonly engine: Engine;
   readonly view: FolderView;
-  /** For those who read the folder's files. */
+  /** The disk, for code outside the engine that reads the folder's files. */
   readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
   readonly thinFiles: ThinFiles;
   readonly #watcher: Watcher;
@@ -95,7 +95,7 @@ export class Folder {
     return this.#closing.signal;
   }
 
-  /** Whether it belongs to an earlier group of this group's name. */
+  /** Reports whether the folder belongs to an earlier group of this group's name. */
   predates(group: Pick<GroupSettings, 'created_at'>): boolean {
     return isAnother(this.view.progress.settings?.created_at ?? this.record.groupMadeAt, group.created_at);
   }
@@ -137,7 +137,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     commit: ({ replaced, ...commit }) => {
       const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.stepPublisher;
       const steps = isKnown ? commit.steps : stepsBeforeRules5(commit.steps);
-      // Without a connection it stays in: a refused commit is repeated, and a dropped report is lost.
+      // Without a connection `replaced` is included: a refused commit is repeated, and a dropped report is lost.
       const isTold = replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
       return client.command('commit', { group_id, ...commit, steps, ...(isTold && { replaced }) }, call);
     },

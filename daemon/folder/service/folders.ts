@@ -86,12 +86,12 @@ export class Folders implements FolderPort {
     mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
   }
 
-  /** Ended folders too, which only seed. */
+  /** All running folders, including the inactive ones, which only seed. */
   get all(): readonly Folder[] {
     return this.#folders;
   }
 
-  /** Also of the folders that `runOnly` has stopped. */
+  /** The user's folder records, including those of the folders that `runOnly` has stopped. */
   get records(): FolderRecord[] {
     return this.#userId === null ? [] : this.#records.of(this.#userId);
   }
@@ -104,19 +104,22 @@ export class Folders implements FolderPort {
     return this.#folders.filter(({ record }) => record.groupId === groupId);
   }
 
-  /** The one folder into which the group's files arrive. */
+  /** Returns the one folder into which the group's files arrive. */
   receiver(groupId: string): Folder | undefined {
     return this.of(groupId).find(({ record }) => record.isActive && record.mode !== 'send');
   }
 
-  /** The folders that have not been ended, once a login has taken effect. @throws MtError NOT_LOGGED_IN, or why they cannot run. */
+  /**
+   * Returns the active folders, once a login has taken effect.
+   * @throws MtError NOT_LOGGED_IN, or why they cannot run.
+   */
   async active(): Promise<Folder[]> {
     await this.#userChange;
     this.#requireRunning();
     return this.#folders.filter(({ record }) => record.isActive);
   }
 
-  /** null unless the folders could not be started. */
+  /** Returns the folders that could not be started and the reason; null if they run. */
   async unstarted(): Promise<Unstarted | null> {
     await this.#userChange;
     return this.#unstarted;
@@ -143,18 +146,18 @@ export class Folders implements FolderPort {
 
   onLost(groupId: string, manifestHash: Uint8Array): void {
     const [folder] = this.of(groupId);
-    // A folder that has failed or closed cannot tell the trackers.
+    // A folder that has failed or closed cannot notify the trackers.
     folder?.engine.declare([hexOf(manifestHash)]).catch(() => {});
   }
 
-  /** The rows of `show_shares`: of the user who is logged in, else of all users. */
+  /** Returns the rows of `show_shares`: of the user who is logged in, else of all users. */
   async listShares(): Promise<ShareRow[]> {
     await this.#userChange;
     if (this.#userId !== null) return await this.files.list();
     return this.#records.of(null).flatMap((record) => listStopped(readRows(this.#databasePath(record)), record));
   }
 
-  /** Stops the folders of the user before, and starts those of this one. */
+  /** Stops the previous user's folders, and starts this user's. */
   setUser(userId: string | null): void {
     const change = async (): Promise<void> => {
       const isRunning = this.#unstarted === null && !this.#folders.some(({ signal }) => signal.aborted);
@@ -164,19 +167,23 @@ export class Folders implements FolderPort {
       const records = userId === null ? [] : this.#records.of(userId);
       await this.#startAll(records);
     };
-    // Nothing of the user before may be committed or served under the next session, however long a command still runs.
+    // Nothing of the previous user may be committed or served under the next session, however long a command still
+    // runs.
     if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
     this.#userChange = this.#tasks.push(change).catch((error: unknown) => {
       this.#parts.log.error({ err: error }, 'the folders could not be started');
     });
   }
 
-  /** The session's notifications start anew, or the user has left a group. */
+  /** Makes folders reread their feed, after the session's notifications have restarted or the user has left a group. */
   onGap(groupId: string | null): void {
     for (const folder of groupId === null ? this.#folders : this.of(groupId)) folder.engine.onGap();
   }
 
-  /** No folder runs while a copy of this daemon is online in its place: other members would look for its files there. */
+  /**
+   * Stops or resumes all folders. No folder runs while a copy of this daemon is online in its place: other members
+   * would look for its files there.
+   */
   setSuperseded(isSuperseded: boolean): void {
     if (isSuperseded === this.#isSuperseded) return;
     this.#isSuperseded = isSuperseded;
@@ -207,7 +214,10 @@ export class Folders implements FolderPort {
     return started;
   }
 
-  /** @param isNamed the user has named the directory again, and so accepts it as the folder. */
+  /**
+   * Applies and stores a change of a folder's record.
+   * @param isNamed the user has named the directory again, and so accepts it as the folder.
+   */
   async update(folder: Folder, change: Partial<FolderRecord>, isNamed = false): Promise<void> {
     const record = { ...folder.record, ...change, ...(isNamed && { isUpgraded: false }) };
     const records = this.#allRecords().map((other) => (other.id === record.id ? record : other));
@@ -216,7 +226,9 @@ export class Folders implements FolderPort {
     await this.#updateNesting(records);
   }
 
-  /** Call it before the folder starts again, or in another directory. */
+  /**
+   * Gives a folder inherited rules and private marks. Call it before the folder starts again, or in another directory.
+   */
   async inherit(folder: Folder, inheritance: Inheritance): Promise<void> {
     await this.update(folder, { localRules: inheritance.localRules });
     await folder.engine.inherit(inheritance);
@@ -230,7 +242,10 @@ export class Folders implements FolderPort {
     for (const end of ['', '-wal']) rmSync(this.#databasePath(folder.record) + end, { force: true });
   }
 
-  /** Stops the other folders, which keep their records and bases, and starts the wanted ones again. It lasts until the next login or start. */
+  /**
+   * Stops the unwanted folders, which keep their records and bases, and starts the wanted ones again. It lasts until
+   * the next login or start.
+   */
   async runOnly(isWanted: (record: FolderRecord) => boolean): Promise<void> {
     const { wanted = [], others = [] } = Object.groupBy(this.#folders, ({ record }) =>
       isWanted(record) ? 'wanted' : 'others',
@@ -246,12 +261,15 @@ export class Folders implements FolderPort {
     await this.#userChange;
   }
 
-  /** The directories with the daemon's own data, as paths in a folder at `root`; '' if that is one. */
+  /** Returns the directories with the daemon's own data, as paths in a folder at `root`; '' if that is one. */
   dataIn(root: string): string[] {
     return this.#parts.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
   }
 
-  /** The directories that a two-way folder at `path` would leave out. It would take the place of the group's receiving folder. */
+  /**
+   * Returns the directories that a two-way folder at `path` would leave out. It would take the place of the group's
+   * receiving folder.
+   */
   nestedAt(groupId: string, path: string): string[] {
     const replaced = this.receiver(groupId)?.record;
     return nestedIn(
@@ -278,7 +296,7 @@ export class Folders implements FolderPort {
     if (this.#unstarted) throw this.#unstarted.failure;
   }
 
-  /** All or none, because a folder answers for the copies and the nested directories of the others. */
+  /** Starts all folders or none, because each accounts for the copies and the nested directories of the others. */
   async #startAll(records: readonly FolderRecord[]): Promise<void> {
     this.#unstarted = null;
     let database = '';
@@ -348,13 +366,13 @@ export class Folders implements FolderPort {
     return folder;
   }
 
-  /** A single share with this content. */
+  /** Returns a single share with this content. */
   #shared({ groupId }: FolderRecord, hash: string): LocalCopy | undefined {
     const [copy] = shareHolder(this.#parts.shares).find({ groupId, manifestHash: hashBytesOf(hash) }, 'own');
     return copy;
   }
 
-  /** The active folders of a group that contain an absolute path. */
+  /** Returns the active folders of a group that contain an absolute path. */
   #around(groupId: string, absolute: string): Folder[] {
     return this.of(groupId).filter(({ record }) => record.isActive && diskPathWithin(record.path, absolute) !== null);
   }
@@ -380,7 +398,10 @@ function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {
   return copy ? orNull(() => attributesOf(statSync(copy.path, { bigint: true }))) : null;
 }
 
-/** Directories inside a folder that it leaves out: they are shared with the same group already, or receive another group's files. */
+/**
+ * Returns the directories inside a folder that it leaves out: they are shared with the same group already, or receive
+ * another group's files.
+ */
 function nestedIn(outer: Pick<FolderRecord, 'groupId' | 'path'>, records: readonly FolderRecord[]): string[] {
   return records
     .filter(({ isActive, groupId, mode }) => isActive && (groupId === outer.groupId || mode !== 'send'))

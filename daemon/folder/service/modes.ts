@@ -1,5 +1,5 @@
-// The commands that start, change and end folders. `keep` adds the receiving half to a directory and `watch` the sending half, so both
-// together are `sync`.
+// The commands that start, change and stop folders. `keep` adds the receiving half to a directory and `watch` the
+// sending half, so both together are `sync`.
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -30,14 +30,14 @@ import type { Folders } from './folders.ts';
 import { sourceOf } from './inheritance-source.ts';
 import { requireMovable } from './move-check.ts';
 
-/** Each has a database and a stream of notifications. */
+/** The most active folders. Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
 
 export interface Started {
   readonly folder: Folder;
-  /** It did not have the requested half before. */
+  /** The folder did not already sync in the requested direction. */
   readonly isNew: boolean;
-  /** The directory of the arrived folder that has ended for it. */
+  /** The directory of the provisioned folder that this one has replaced. */
   readonly ended?: string | undefined;
 }
 
@@ -57,7 +57,11 @@ export class Modes {
     this.#client = client;
   }
 
-  /** @param typed absolute; null changes only the existing folder. @throws MtError */
+  /**
+   * Starts or changes a group's two-way folder.
+   * @param typed absolute; null changes only the existing folder.
+   * @throws MtError
+   */
   sync(
     groupId: string,
     typed: string | null,
@@ -130,7 +134,11 @@ export class Modes {
     });
   }
 
-  /** Starts a folder in a directory of the top folder, or moves the store's folder there. Call it in the folders' turn. @throws MtError */
+  /**
+   * Starts a folder in a directory of the top folder, or moves the store's folder there. Call it within
+   * `Folders.serialized`.
+   * @throws MtError
+   */
   async arrive(
     { group_id: groupId, created_at }: { readonly group_id: string; readonly created_at: number },
     path: string,
@@ -145,7 +153,10 @@ export class Modes {
     await this.#place(groupId, group, await requireDirectory(path), { mode, movingFrom, isArrived: true }, wait, known);
   }
 
-  /** Goes on in the directory to which the folder was moved with its marker. Call it in the folders' turn. @throws MtError */
+  /**
+   * Continues in the directory to which the folder was moved with its marker. Call it within `Folders.serialized`.
+   * @throws MtError
+   */
   async follow(folder: Folder, path: string, wait: CallSettings): Promise<void> {
     const { groupId, mode, isArrived = false } = folder.record;
     const group = await this.settingsOf(groupId, wait);
@@ -154,7 +165,7 @@ export class Modes {
     await this.#place(groupId, group, await requireDirectory(path), { mode, isArrived, movingFrom }, wait, folder);
   }
 
-  /** @param isDeep null: as before, and at first without subdirectories. */
+  /** Starts publishing a directory. @param isDeep null: as before, and at first without subdirectories. */
   watch(
     groupId: string,
     typed: string,
@@ -209,7 +220,7 @@ export class Modes {
     });
   }
 
-  /** @param groupId null: for every group. */
+  /** Stops publishing a directory. @param groupId null: for every group. */
   unwatch(typed: string, groupId: string | null): Promise<Folder[]> {
     return this.#folders.serialized(async () => {
       // The directory may be gone: then the path is what was typed.
@@ -244,7 +255,7 @@ export class Modes {
     throw notSynced(groupId);
   }
 
-  /** @throws MtError if no folder may be in this directory. */
+  /** Checks a directory for use as a folder. @throws MtError if no folder may be in this directory. */
   requireUsable(path: string): void {
     if (this.#folders.dataIn(path).includes('')) {
       throw new MtError(
@@ -256,7 +267,7 @@ export class Modes {
     if (hasTopMarker(path)) throw isTopFolder(path);
   }
 
-  /** What a folder in this directory would ignore, apart from the group's rules. @throws MtError */
+  /** Returns what a folder in this directory would ignore, apart from the group's rules. @throws MtError */
   async inheritanceAt(
     groupId: string,
     group: GroupSettings,
@@ -275,13 +286,19 @@ export class Modes {
     return inheritanceAt({ path, inode: String(inode) }, [...sources, ...removed]);
   }
 
-  /** The group's settings. @throws MtError NO_SUCH_GROUP, NOT_MEMBER, PROTOCOL_VERSION; or as the trackers cannot be asked. */
+  /**
+   * Reads the group's settings.
+   * @throws MtError NO_SUCH_GROUP, NOT_MEMBER, PROTOCOL_VERSION, or why the trackers are unreachable.
+   */
   async settingsOf(groupId: string, wait: CallSettings): Promise<GroupSettings> {
     const since = Number.MAX_SAFE_INTEGER;
     return (await this.#client.read('changes', { group_id: groupId, since, after: null }, wait)).settings!;
   }
 
-  /** The same, after forgetting the folders of an earlier group of that name: the user now means the present one. */
+  /**
+   * Reads the group's settings, and removes the folders of an earlier group of that name: the user now means the
+   * present one.
+   */
   async #enterGroup(groupId: string, wait: CallSettings): Promise<GroupSettings> {
     const group = await this.settingsOf(groupId, wait);
     for (const folder of this.#folders.of(groupId)) {
@@ -292,7 +309,10 @@ export class Modes {
     return group;
   }
 
-  /** The arrived folder that is to end because the user names another directory. One that the user has worked in counts as the user's own. */
+  /**
+   * Returns the provisioned folder that is to stop because the user names another directory. One that the user has
+   * worked in counts as the user's own.
+   */
   async #yieldingTo(groupId: string, typed: string): Promise<Folder | undefined> {
     const folder = this.#folders.receiver(groupId);
     if (!folder?.record.isArrived || folder.record.mode !== 'two-way') return undefined;
@@ -306,7 +326,10 @@ export class Modes {
     return (await engine.hasLocalChanges()) ? undefined : folder;
   }
 
-  /** A group has one receiving folder, so the arrived one ends first. It starts again if the new one is refused. */
+  /**
+   * Replaces a provisioned folder with a new one. A group has one receiving folder, so the old one stops first, and
+   * restarts if the new one is refused.
+   */
   async #insteadOf(arrived: Folder | undefined, place: () => Promise<Folder>): Promise<Folder> {
     if (!arrived) return await place();
     await this.#folders.update(arrived, { isActive: false });
@@ -359,7 +382,10 @@ export class Modes {
     );
   }
 
-  /** Where the folder's files are to be moved from; null if they are at `to` already, or nowhere. @throws MtError */
+  /**
+   * Returns where the folder's files are to be moved from; null if they are at `to` already, or nowhere.
+   * @throws MtError
+   */
   #moveSource(folder: Folder, to: string): MoveSource | null {
     const { record } = folder;
     const pending = record.movingFrom && hasMarker(record.movingFrom.path, record) ? record.movingFrom : null;
@@ -381,7 +407,11 @@ export class Modes {
     return { path: record.path, inode: String(record.inode), isWhole: pending?.isWhole ?? record.mode === 'two-way' };
   }
 
-  /** A file that one group evicts from a directory would look deleted to another group that is synced there. @throws MtError */
+  /**
+   * Refuses evictions in a directory that two groups share. A file that one group evicts from a directory would look
+   * deleted to another group that is synced there.
+   * @throws MtError
+   */
   #requireOwnEvictions(wanted: Sharing): void {
     const evicts = ({ selection, keep }: Sharing): boolean =>
       Boolean(selection?.only.length || selection?.skip.length) || (keep?.roomBytes ?? keep?.copies ?? null) !== null;
@@ -397,7 +427,7 @@ export class Modes {
     );
   }
 
-  /** The ended folder that the user has moved to this directory. Its bases and marks are still true. */
+  /** Returns the inactive folder that the user has moved to this directory. Its bases and marks are still true. */
   #endedMovedTo(groupId: string, path: string): Folder | undefined {
     const isMoved = ({ record }: Folder): boolean =>
       !record.isActive && hasMarker(path, record) && !hasMarker(record.path, record);
@@ -408,7 +438,7 @@ export class Modes {
     return this.#folders.of(groupId).find(({ record }) => record.path === path);
   }
 
-  /** The folder that already publishes this directory as one of its subdirectories. */
+  /** Returns the folder that already publishes this directory as one of its subdirectories. */
   #around(groupId: string, path: string, group: GroupSettings): Folder | undefined {
     return this.#folders.of(groupId).find(({ record, view }) => {
       const inner = record.isActive && record.mode !== 'receive' ? pathWithin(record.path, path) : null;

@@ -15,9 +15,9 @@ import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../rules/gitigno
 import { type IgnoreRules, PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import { resolveNames } from '../rules/spellings.ts';
 
-/** Somebody waits for the answer. This many take a few seconds. */
+/** The most entries in a preview. This many take a few seconds, during which a person waits. */
 export const ENTRIES_MAX = 200_000;
-/** A few ms of synchronous calls. */
+/** Files between two yields to the event loop: a few ms of synchronous calls. */
 const FILES_PER_TURN = 256;
 /** The size of an SQLite file is a multiple of this, so few files must be opened to rule out a backup with the cluster key. */
 const SQLITE_PAGE_BYTES_MIN = 512;
@@ -60,7 +60,10 @@ export async function syncedFiles(
   return { files, isComplete: true };
 }
 
-/** The entries with valid names that neither the rules nor, if they count, the directory's .gitignore files exclude. */
+/**
+ * Yields the entries with valid names that neither the rules nor, if they count, the directory's .gitignore files
+ * exclude.
+ */
 export function syncedEntries(
   root: string,
   { rules, privatePaths, onGitignore }: WalkRules,
@@ -79,7 +82,7 @@ export function syncedEntries(
   });
 }
 
-/** Whether it is another folder, or a daemon's data directory. */
+/** Reports whether the directory is another folder, or a daemon's data directory. */
 function isForeign(directory: string): boolean {
   const { identity, store } = dataFiles(directory);
   return existsSync(join(directory, PRIVATE_DIRECTORY)) || (existsSync(identity) && existsSync(store));
@@ -92,7 +95,9 @@ export async function readGitignore(directory: string): Promise<string[]> {
   return await buffer(head).then(parseGitignore, () => []);
 }
 
-/** The wanted entries below a directory, level by level. It follows no link, and skips what it cannot read. */
+/**
+ * Yields the wanted entries below a directory, level by level. It follows no symlink, and skips what it cannot read.
+ */
 export async function* diskEntries(
   root: string,
   isWanted: (entry: Entry) => boolean,

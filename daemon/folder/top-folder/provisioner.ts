@@ -61,7 +61,7 @@ export class Provisioner {
   readonly #account: Account;
   readonly #top: TopSetting;
   readonly #wait: CallSettings;
-  /** What the groups that have just arrived are going to fetch. */
+  /** The bytes that the groups just provisioned are going to fetch. */
   #claimedBytes = 0;
 
   constructor(parts: ProvisionerParts, account: Account, top: TopSetting, wait: CallSettings) {
@@ -71,7 +71,11 @@ export class Provisioner {
     this.#wait = wait;
   }
 
-  /** A group that fails waits with its error, and does not hold the others up. @param acceptedId the group that the user asks for. */
+  /**
+   * Provisions a folder for each group that should have one. A group that fails waits with its error, and does not
+   * delay the others.
+   * @param acceptedId the group that the user has accepted.
+   */
   async run(acceptedId: string | null): Promise<Outcome> {
     const account = this.#account;
     const waiting: WaitingGroup[] = [];
@@ -85,13 +89,16 @@ export class Provisioner {
     return { account, waiting, leftovers: account.isStore ? this.#leftovers() : [] };
   }
 
-  /** Between the user's commands, and only while the user is the same. */
+  /** Runs work between the user's commands, and only while the user is the same. */
   #serialized<T>(work: () => Promise<T>): Promise<T | null> {
     const { folders } = this.#parts;
     return folders.serialized(async () => (folders.userId === this.#account.userId ? await work() : null));
   }
 
-  /** The folder of a group without a seat would ask the trackers for ever. It keeps its base, for the day when the seat returns. */
+  /**
+   * Stops the folders of groups in which the store is no longer a member, which would query the trackers forever. They
+   * keep their bases in case the membership returns.
+   */
   async #runOnlyStored(): Promise<void> {
     await this.#parts.folders.runOnly(({ groupId, groupMadeAt }) =>
       this.#account.groups.some(
@@ -156,7 +163,10 @@ export class Provisioner {
     }
   }
 
-  /** The tag comes before the folder, so that a crash or a failure leaves a directory that the next attempt adopts. */
+  /**
+   * Starts the store's folder for a group. The tag comes before the folder, so that a crash or a failure leaves a
+   * directory that the next attempt adopts.
+   */
   async #store(group: OwnGroup, before: Folder | undefined): Promise<void> {
     const { folders, modes } = this.#parts;
     const top = this.#top.path;

@@ -1,7 +1,6 @@
-// The top folder of the user who is logged in: stores where it is, and checks for arrivals whenever the user's groups change. The server's
-// store is a daemon with a top folder.
+// The top folder of the user who is logged in: stores where it is, and provisions folders whenever the user's groups
+// change. The server's store is a daemon with a top folder.
 
-import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
@@ -15,8 +14,9 @@ import type { SettingsStore } from '../../storage/database/settings-store.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
 import { type Account, type Outcome, Provisioner, type ProvisionerParts, type TopSetting } from './provisioner.ts';
 import { requireRoomForStore } from './store-room.ts';
+import * as fastq from 'fastq';
 
-/** Nothing reports that a disk was mounted again, or that space was freed. */
+/** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;
 
 interface TopFolderParts extends ProvisionerParts {
@@ -26,10 +26,10 @@ interface TopFolderParts extends ProvisionerParts {
 }
 
 export interface TopChange {
-  /** null: none any more. */
+  /** null: stop using a top folder. */
   readonly path?: string | null | undefined;
   readonly askAboveBytes?: number | null | undefined;
-  /** Naming the present top folder does not make it again. */
+  /** Do nothing if `path` is the top folder already. */
   readonly isUnlessSet?: boolean | undefined;
 }
 
@@ -58,12 +58,12 @@ export class TopFolder {
     return setting === null ? 'off' : hasTopMarker(setting.path) ? 'ok' : 'missing';
   }
 
-  /** Of the last check; null if there was none for this user and this top folder. */
+  /** The result of the last check; null if there was none for this user and this top folder. */
   get outcome(): Outcome | null {
     return this.#outcome?.account.userId === this.#parts.folders.userId ? this.#outcome : null;
   }
 
-  /** The user may have gained or lost a group. */
+  /** Queues a check, because the user may have gained or lost a group. */
   onMemberships(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;
@@ -77,12 +77,16 @@ export class TopFolder {
     });
   }
 
-  /** @param acceptedId a waiting group that is to arrive. @throws MtError */
+  /**
+   * Provisions folders for the user's groups.
+   * @param acceptedId a waiting group that the user has accepted.
+   * @throws MtError
+   */
   check(wait: CallSettings, acceptedId: string | null = null): Promise<void> {
     return this.#serialized(() => this.#check(wait, acceptedId));
   }
 
-  /** @throws MtError */
+  /** Sets, changes or removes the top folder. @throws MtError */
   change({ path, askAboveBytes, isUnlessSet }: TopChange, wait: CallSettings): Promise<void> {
     return this.#serialized(async () => {
       await this.#parts.folders.active();
@@ -142,7 +146,10 @@ export class TopFolder {
     return { userId: folders.userId!, isStore: isStore(), groups: await client.listAll('list_own_groups', {}, wait) };
   }
 
-  /** A symlink on the way may dangle while its disk is not mounted, so the path as it was named counts too. */
+  /**
+   * Reports whether the path is the current top folder. A symlink on the way may dangle while its disk is not mounted,
+   * so the path as it was named counts too.
+   */
   async #isSet(path: string): Promise<boolean> {
     const { setting } = this;
     if (setting === null) return false;
@@ -150,7 +157,7 @@ export class TopFolder {
     return (await requireDirectory(path).catch(() => null))?.path === setting.path;
   }
 
-  /** @returns its path without symlinks. @throws MtError */
+  /** Creates and marks a top folder. @returns its path without symlinks. @throws MtError */
   async #make(typed: string, { isStore, groups }: Account): Promise<string> {
     const { folders } = this.#parts;
     const roots = folders.all.flatMap(({ record }) => (record.isActive ? record.path : []));
@@ -175,7 +182,10 @@ export class TopFolder {
     return path;
   }
 
-  /** A former top folder keeps its marker, or a folder around it would publish its loose files. */
+  /**
+   * Stores the user's setting. A former top folder keeps its marker, or a folder around it would publish its loose
+   * files.
+   */
   #store(setting: TopSetting | null): void {
     const userId = this.#parts.folders.userId!;
     const others = this.#all().filter((one) => one.userId !== userId);

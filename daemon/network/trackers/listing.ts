@@ -12,7 +12,7 @@ export type ReadParams<M extends keyof TrackerApi> = Omit<
   'session' | 'after' | 'limit' | 'columns'
 >;
 
-/** The rows in an answer with this result. */
+/** The type of the rows in a listing's result. */
 export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K] : never }[Exclude<
   keyof R,
   | 'next'
@@ -58,13 +58,13 @@ export function withoutDetails<P extends object>(method: keyof TrackerApi, param
   return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
 }
 
-/** A request is written at the end of the current turn of the event loop. Two turns later it has surely left. */
+/** Waits two event loop iterations, by which time a request queued in the current iteration has been written. */
 export async function untilSent(): Promise<void> {
   await nextTurn();
   await nextTurn();
 }
 
-/** A page as its method answers it. */
+/** The common fields of a listing's page. */
 export interface Page {
   readonly next: string | null;
   readonly columns?: Columns<object> | undefined;
@@ -75,7 +75,7 @@ export function rowsIn<P extends object>(page: P): RowsOf<P> {
   return (columns ? toRows(columns) : Object.values(listed).find(Array.isArray)) as RowsOf<P>;
 }
 
-/** The same without an object for each row. @param entries those of the rows' schema */
+/** Returns a page's rows as columns, without an object for each row. @param entries those of the rows' schema */
 export function columnsIn<const E extends v.ObjectEntries>(entries: E, page: Page): Columns<Row<E>> {
   return (page.columns as Columns<Row<E>> | undefined) ?? toColumns(entries, rowsIn(page) as readonly Row<E>[]);
 }

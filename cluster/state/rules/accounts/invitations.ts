@@ -1,24 +1,17 @@
-// Invitations: who holds the secret of one comes in, without an account or a request before. The log knows the secret's hash only; the
-// tracker that received a secret has hashed it. Uses and time are counted here, so that no failover counts them twice.
+// Invitations. The bearer of an invitation's secret joins without a prior account or join request. The receiving
+// tracker hashes the secret, so the log has only the hash. Uses and time are counted here, so no failover counts them
+// twice.
 //
-//   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
-//      └──revoked; its maker loses the right to make it────────────▲
+//   usable ──last use, or expiry──▶ exhausted ──evicted──▶ gone
+//      └──revoked, or its maker loses the right to invite───▲
 //
-// Suspending or removing somebody revokes the invitations that this person has used.
-// One that is over still tells who came in by it before: joining twice ends as joining once.
+// An exhausted invitation still works for users who have already joined, so joining is idempotent.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
-import {
-  isRetiredFrom,
-  manages,
-  requireGroup,
-  requireManager,
-  requireNotRetired,
-  requireTreeRules,
-} from '../../access/guards.ts';
+import { isRetiredFrom, manages, requireGroup, requireManager, requireNotRetired, requireTreeRules } from '../../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
 import { isOperatorSession } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -72,7 +65,7 @@ export const invitationRules = {
     return groupFieldsOf(invitation);
   },
 
-  /** All in one entry, so that nothing is left half done: the account when it is new, the login, the membership. */
+  /** Creates the account if it is new, logs in and joins the groups, atomically in one entry. */
   join(tx, { invitation_id, secret_hash, password, ...login }) {
     const { state } = tx;
     const invitation = requireInvitation(state, invitation_id, toHex(secret_hash));
@@ -94,13 +87,13 @@ export const invitationRules = {
   },
 } satisfies Partial<Rules>;
 
-/** @throws MtError NO_SUCH_GROUP */
+/** Returns the distinct groups that an `invite` command names. @throws MtError NO_SUCH_GROUP */
 export function groupsOfInvitation(state: State, { group_id, further_groups = [] }: Payloads['invite']): Group[] {
   const groupIds = new Set(group_id === null ? further_groups : [group_id, ...further_groups]);
   return [...groupIds].map((id) => requireGroup(state, id));
 }
 
-/** The caller has checked the user's right. @throws MtError before any change. */
+/** Creates an invitation. The caller must have checked the user's rights. @throws MtError before any change. */
 export function addInvitation(tx: Transaction, user: User, payload: Payloads['invite']): ResultOf<'invite'> {
   const { state } = tx;
   const { invitation_id, secret_hash, uses, life_ms, reader } = payload;
@@ -118,7 +111,7 @@ export function addInvitation(tx: Transaction, user: User, payload: Payloads['in
 }
 
 /**
- * The invitation, if that is its secret. The bearer of the secret may know the rest.
+ * Returns the invitation if the secret's hash matches. The secret's bearer may see its other fields.
  * @throws MtError INVALID_INVITATION, the same for a wrong secret and a wrong id.
  */
 export function requireInvitation(state: State, id: string, secretHash: string): Invitation {
@@ -135,12 +128,12 @@ export function requireInvitation(state: State, id: string, secretHash: string):
   );
 }
 
-/** Whether the invitation has nothing left to give to this user. */
+/** Reports whether the user is already a member of all of the invitation's groups. */
 export function isIn({ groups }: Invitation, user: User): boolean {
   return groups.every(({ members }) => members.has(user.id));
 }
 
-/** @throws MtError INVALID_INVITATION when it has expired or was used up. */
+/** Throws INVALID_INVITATION if the invitation has expired or is used up. */
 export function requireUsable(state: State, invitation: Invitation, nowMs = 0): void {
   const { usesLeft } = invitation;
   if (!isOver(invitation, state.elapsed, nowMs)) return;
@@ -151,7 +144,7 @@ export function requireUsable(state: State, invitation: Invitation, nowMs = 0): 
   );
 }
 
-/** @throws MtError INVALID_INVITATION also for a user whom it excludes. */
+/** Throws INVALID_INVITATION if the invitation is unusable or excludes this user. */
 function requireAdmits(state: State, invitation: Invitation, userId: string): void {
   requireUsable(state, invitation);
   if (!invitation.exclusions.has(userId)) return;
@@ -169,7 +162,7 @@ function requireAdmits(state: State, invitation: Invitation, userId: string): vo
   );
 }
 
-/** At the upgrade to rules 6: each invitation keeps the date that its listing shows. */
+/** Stores each invitation's expiry date as its listing shows it. Runs at the upgrade to rules 6. */
 export function dateInvitations(state: State): void {
   for (const invitation of state.invitations.values()) {
     if (isOver(invitation, state.elapsed)) continue;
@@ -178,7 +171,7 @@ export function dateInvitations(state: State): void {
   }
 }
 
-/** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */
+/** Bars the user from the group's existing invitations, so that rejoining cannot undo a removal or a role change. */
 export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
   if (state.version < RULES_SINCE.admins) return;
   for (const invitation of invitationsInto(state, group)) {
@@ -187,14 +180,14 @@ export function excludeFromInvitations(state: State, group: Group, { id }: User)
   }
 }
 
-/** The user no longer manages the group: what they promised in its name ends. */
+/** Revokes a user's invitations to a group that the user no longer manages. */
 export function endInvitationsInto(tx: Transaction, group: Group, maker: User): void {
   for (const invitation of [...maker.invitations.values()]) {
     if (invitation.groups.includes(group)) endInvitation(tx, invitation);
   }
 }
 
-/** @param isMeant without it, all of them end. */
+/** Revokes a user's invitations: all of them, or those that pass the filter. */
 export function endInvitationsOf(
   tx: Transaction,
   maker: User,
@@ -221,7 +214,10 @@ export function endInvitation(tx: Transaction, invitation: Invitation): void {
   tx.emit({ type: 'invitation_ended', invitation_id: id, ...groupFieldsOf(invitation), user_id: maker.id });
 }
 
-/** Counts one use, unless the user is in all of its groups already. A membership that exists keeps its role. */
+/**
+ * Adds the user to the invitation's groups and counts one use, unless the user is in all of them. Existing roles are
+ * kept.
+ */
 function enter(tx: Transaction, invitation: Invitation, user: User): void {
   recordRedemption(tx.state, invitation, user);
   if (isIn(invitation, user)) return;
@@ -235,8 +231,8 @@ function enter(tx: Transaction, invitation: Invitation, user: User): void {
 }
 
 /**
- * One that is over makes room for the next.
- * @returns null while there is room. @throws MtError FORBIDDEN when all can still be used.
+ * Returns an exhausted invitation to evict if the user is at the limit, else null.
+ * @throws MtError FORBIDDEN if all are still usable.
  */
 function invitationToForget({ state }: Transaction, user: User): Invitation | null {
   if (user.invitations.size < INVITATIONS_PER_USER_MAX) return null;

@@ -1,5 +1,5 @@
-// Commands of whoever holds the cluster key: accounts, their resets and suspensions, the operator's role, and the removal of groups.
-// console.ts offers most of them to an operator's session.
+// The cluster admin's commands: creating, resetting, suspending and removing accounts, granting the operator role, and
+// removing groups. console.ts offers most of them to an operator's session.
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
@@ -28,7 +28,9 @@ import { resume, suspend } from './suspensions.ts';
 const BY_CLUSTER_KEY = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 
 export const adminRules = {
-  /** Needs no invitation, so a closed cluster gets its first account this way. Again with the same salted hash: nothing changes. */
+  /**
+   * Creates an account without an invitation, such as a closed cluster's first. Idempotent for the same salted hash.
+   */
   add_user(tx, { user_id, password, is_drawn }) {
     const known = tx.state.users.get(user_id);
     if (known?.password.hash === storedPassword(password, tx.index).hash) return {};
@@ -51,7 +53,7 @@ export const adminRules = {
 
   reset_password: (tx, { user_id, ...password }) => resetPassword(tx, requireUser(tx.state, user_id), password),
 
-  /** Again with the same code: nothing changes. */
+  /** Removes the account's authenticator and issues a login code. Idempotent for the same code. */
   reset_second_factor(tx, { user_id, login_code }) {
     const user = requireUser(tx.state, user_id);
     if (tx.state.factors.code(login_code.id)) return {};
@@ -60,7 +62,10 @@ export const adminRules = {
     return {};
   },
 
-  /** The app that the account has now counts for the role. Again: nothing changes, so a later app never counts by this. */
+  /**
+   * Grants or revokes the operator role. A grant trusts the account's current authenticator. Idempotent, so a repeated
+   * grant never trusts a later one.
+   */
   set_operator(tx, { user_id, on }) {
     const { operators, factors } = tx.state;
     const user = requireUser(tx.state, user_id);
@@ -89,7 +94,7 @@ export const adminRules = {
     return {};
   },
 
-  /** As if all had left, its owner last. */
+  /** Deletes a group by removing every member, the owner last. */
   remove_group(tx, { group_id }) {
     const group = requireGroup(tx.state, group_id);
     const members = [...group.members.values()];
@@ -99,7 +104,11 @@ export const adminRules = {
   },
 } satisfies Partial<Rules>;
 
-/** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. @param successor gets the user's own groups. */
+/**
+ * Removes an account. Its groups and files pass on as if the user had left. A new account of that name inherits
+ * nothing.
+ * @param successor the new owner of the user's groups.
+ */
 export function removeUser(tx: Transaction, user: User, successor: User | null): void {
   const { state } = tx;
   endSessions(tx, user, 'spool');
@@ -135,7 +144,10 @@ function handOverTo(tx: Transaction, group: Group, user: User): void {
   handOver(tx, group.members.get(user.id)!);
 }
 
-/** Clients may rely on a leaver's link, so the group's owner decides. One whose group has ended is forfeited after the command. */
+/**
+ * Suspends a removed user's link and transfers it to the group's owner, who decides on it, since outsiders may rely on
+ * it. If the group was deleted, the link is forfeited after the command.
+ */
 function passToOwner(tx: Transaction, link: Link): void {
   const { group } = link.terms;
   if (group.members.size === 0) return;
@@ -143,7 +155,9 @@ function passToOwner(tx: Transaction, link: Link): void {
   tx.state.gateway.setMaker(link, group.owner, '');
 }
 
-/** Locks out anybody who had the old password: the sessions end, and so does what such a person could have left behind. */
+/**
+ * Sets a new password, and revokes the sessions and other access that anyone with the old password could have created.
+ */
 export function resetPassword(
   tx: Transaction,
   user: User,
@@ -158,7 +172,10 @@ export function resetPassword(
   return tx.state.version >= RULES_SINCE.passwordResets ? endInvitationsAndLinks(tx, user) : {};
 }
 
-/** For a lost phone. Whoever has it may be logged in, so the user starts afresh. */
+/**
+ * Removes the authenticator of a lost phone. Its finder may be logged in, so sessions, devices and login codes are
+ * revoked.
+ */
 export function resetSecondFactor(tx: Transaction, user: User): void {
   const { state } = tx;
   endSessions(tx, user, 'spool');
@@ -169,7 +186,10 @@ export function resetSecondFactor(tx: Transaction, user: User): void {
   tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'reset' });
 }
 
-/** A fixed link stays: it shows only what its maker could read when it was made. */
+/**
+ * Revokes the user's invitations and suspends the links. Fixed links stay, since they show only what their maker could
+ * read at creation.
+ */
 function endInvitationsAndLinks(tx: Transaction, user: User): ResultOf<'reset_password'> {
   const ended_invitations = [...user.invitations.values()].filter(
     (invitation) => !isOver(invitation, tx.elapsed),
@@ -185,7 +205,7 @@ function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
   }
 }
 
-/** @throws MtError NO_SUCH_MEMBER; FORBIDDEN for the store. */
+/** Returns the account that the cluster admin names. @throws MtError NO_SUCH_MEMBER; FORBIDDEN for the store. */
 export function requireUser(state: State, userId: string): User {
   const user = state.users.get(userId);
   if (user?.isStore) throw notAPerson(userId);

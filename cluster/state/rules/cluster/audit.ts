@@ -110,13 +110,15 @@ class Writer {
   }
 }
 
-/** The name of the computer that a command is about to retire, whose record may end with it; '' for none. */
+/** Returns the name of the computer that a command is about to retire, or ''. The command may delete its record. */
 export function nameOfRetired(state: State, { type, payload }: Command): string {
   if (type !== 'operator_forget' && type !== 'retire_computer') return '';
   return state.users.get(payload.user_id)?.daemons.get(payload.fingerprint)?.name ?? '';
 }
 
-/** Call it after every command: a wrong password or code is an error with an event. */
+/**
+ * Adds a command's events to the audit trail. Call it for failed commands too: a wrong password or code emits an event.
+ */
 export function rememberForAudit({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
   if (state.version < RULES_SINCE.audit || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
@@ -165,7 +167,7 @@ export function rememberForAudit({ state, events, causes }: Transaction, command
   if (writer.addedCount > 0 || command.type === 'expire') writer.expire();
 }
 
-/** What the event itself does not say. */
+/** Returns the details of an audit row that come from the command or the state, not from the event. */
 function circumstancesOf(state: State, command: Command, event: StateEvent, retiredName: string): Detail {
   const name = event.type === 'computer_retired' && retiredName;
   const isMembership = event.type === 'member_joined' || event.type === 'member_left';
@@ -201,7 +203,7 @@ function detailOf(event: StateEvent, names: readonly string[]): Detail {
   return detail;
 }
 
-/** Where a login came from, and what it has shown. */
+/** Returns a login's source address and the credential that it presented. */
 function loginOf(command: Command): { address: string; detail: Detail } {
   if (command.type === 'login_failed')
     return { address: command.payload.visitor ?? command.payload.remote, detail: {} };
@@ -214,7 +216,7 @@ function loginOf(command: Command): { address: string; detail: Detail } {
   return { address: browser?.visitor ?? remote, detail: { kind: browser ? 'browser' : 'computer', proof } };
 }
 
-/** @throws MtError FORBIDDEN */
+/** Throws FORBIDDEN unless the key belongs to a registered gateway. */
 export function requireReporter({ gateway }: State, fingerprint: string | null): void {
   if (fingerprint === null || !gateway.keys?.includes(fingerprint))
     throw new MtError('FORBIDDEN', 'Only a gateway whose key is recorded reports downloads');
@@ -228,7 +230,7 @@ export const auditRules = {
     return {};
   },
 
-  /** The credential may have ended since the download, so it is taken on the gateway's word. */
+  /** Records a gateway's downloads. Their credentials are not verified, since they may have been revoked meanwhile. */
   report_downloads({ state, actor }, { downloads }) {
     requireReporter(state, actor.fingerprint);
     const writer = new Writer(state);
@@ -247,7 +249,7 @@ export const auditRules = {
       if (isNamed) writer.tally(tally, count, { ...fields, type: 'downloaded', path: path || '/' });
       else writer.tally(`more ${ofDay}${group_id}`, count, { ...fields, type: 'downloads_counted' });
       if (isLink) writer.tally(totalTallyOf(credential.link_id), count, {}, { at: state.now, elapsed: state.elapsed });
-      // A link's visitors are left out of the group's history, whose room they would otherwise take.
+      // A link's visitors are left out of the group's history, whose quota they would otherwise use up.
       else if (group && isNamed && isNew && path !== '') {
         const event = { type: 'fetched', user: credential.user_id, file: fileNameOfPath(path), version: 0 };
         state.events.add(group, { ...event, log_index: state.index, position, at: state.now, hidden: true });

@@ -17,7 +17,7 @@ import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
 export const clusterRules = {
-  /** A quota holds for what is made from now on; nothing that exists is taken away. */
+  /** Sets quotas and policy. A lower quota applies only to what is created from now on. */
   set_limits(tx, { groups_per_user, files_per_user, ...more }) {
     const { state } = tx;
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
@@ -40,7 +40,10 @@ export const clusterRules = {
     return {};
   },
 
-  /** A session that came back meanwhile has a newer epoch and is left alone. */
+  /**
+   * Expires locks, links, browser sessions and app passwords, and marks the named sessions offline. A session that has
+   * resumed meanwhile has a newer epoch, and is skipped.
+   */
   expire(tx, { sessions }) {
     expireLocks(tx);
     expireLinksAndBrowsers(tx);
@@ -55,7 +58,9 @@ export const clusterRules = {
     return {};
   },
 
-  /** New commands may follow, and changes of behaviour take effect, at the same entry on every node. Older rules again change nothing. */
+  /**
+   * Activates newer log rules at the same entry on every node, and runs their migrations. An older version is ignored.
+   */
   upgrade(tx, { version }) {
     if (version > RULES_VERSION) throw new UnknownCommandError(`Version ${version} of the log's rules`);
     if (version > tx.state.version) {

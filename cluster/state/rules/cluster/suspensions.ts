@@ -13,7 +13,7 @@ import { endLocksOf } from '../files/locks.ts';
 import { suspendLink } from '../gateway/links.ts';
 import { retireOwn } from '../groups/computers.ts';
 
-/** Again: nothing changes. */
+/** Suspends an account. Idempotent. */
 export function suspend(tx: Transaction, user: User): void {
   const { state } = tx;
   // Also for an account that was suspended under rules 7, which left these open.
@@ -29,7 +29,7 @@ export function suspend(tx: Transaction, user: User): void {
   for (const link of linksOf(state, user)) suspendLink(tx, link, { doubt: 'retired' });
 }
 
-/** Its user logs in again, and resumes the links. Again: nothing changes. */
+/** Lifts a suspension. The user must log in again and resume the links. Idempotent. */
 export function resume(tx: Transaction, user: User): void {
   if (!isSuspended(tx.state, user)) return;
   tx.state.operators.removeSuspensionOf(user);

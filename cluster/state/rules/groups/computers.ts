@@ -51,7 +51,7 @@ export const computerRules = {
     if (endsOnlyAppPassword(tx, member, fingerprint, group)) return {};
     const daemon = requireComputer(member, fingerprint, group_id);
     retire(tx, group, daemon);
-    // A new login lifts the bar, so the computer's key must not be the proof for it.
+    // A new login readmits the computer, so its key must not count as that login's second factor.
     if (daemon.device !== null && isProtected(tx.state, member)) tx.state.removeDevice(daemon.device);
     const codes = tx.state.factors.codesOf(member).filter(({ terms }) => terms.session === daemon.session?.id);
     withdrawLoginCodes(tx.state, codes);
@@ -61,12 +61,12 @@ export const computerRules = {
     };
   },
 
-  /** Every user who has used that computer, or whose uploads that gateway holds. It scans all users, once in a restore. */
+  /** Retires a computer's or gateway's key for every user. It scans all users, once per restore. */
   retire_key(tx, { fingerprint }) {
     const daemons = [...tx.state.users.values()].flatMap((user) => user.daemons.get(fingerprint) ?? []);
     for (const daemon of daemons.sort((a, b) => compareText(a.user.id, b.user.id))) retireOwn(tx, daemon);
     forgetGatewayKey(tx.state, fingerprint);
-    // A browser's key is derived from its gateway's, and its session does not say from which.
+    // A browser's key is derived from a gateway's, but its session does not record which, so revoke all.
     for (const session of [...tx.state.gateway.sessionsByEnd.values()]) endSession(tx, session, 'revoked');
     return {};
   },
@@ -85,7 +85,10 @@ export const computerRules = {
   },
 } satisfies Partial<Rules>;
 
-/** It may be lost or stolen, so it is also logged out and a stranger to the account again (attempts.ts). */
+/**
+ * Retires a computer from all of its user's groups. It may be lost or stolen, so it is also logged out and removed from
+ * the known devices (attempts.ts).
+ */
 export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
   const { state } = tx;
   if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
@@ -95,18 +98,24 @@ export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_com
   return withdrawGrantsOf(tx, daemon, null);
 }
 
-/** The maker names an app password's key, so a computer may have it too. That computer must still be retired. */
+/**
+ * Revokes the app passwords with this key, and returns true if there were any and no computer has the key. An app
+ * password's creator chooses its key, so a computer may share it, and must then still be retired.
+ */
 export function endsOnlyAppPassword(tx: Transaction, user: User, fingerprint: string, group: Group | null): boolean {
   return endAppPasswordsOf(tx, user, { fingerprint }, group) > 0 && user.daemons.get(fingerprint) === undefined;
 }
 
-/** Whoever has the computer may have made links and app passwords. @param group null: in every group. */
+/** Suspends the links and revokes the app passwords created on this computer. @param group null for every group. */
 function withdrawGrantsOf(tx: Transaction, daemon: Daemon, group: Group | null): ResultOf<'retire_computer'> {
   const ended_app_passwords = endAppPasswordsOf(tx, daemon.user, { computer: daemon.fingerprint }, group);
   return { ...suspendLinksOf(tx, daemon, group), ...(ended_app_passwords > 0 && { ended_app_passwords }) };
 }
 
-/** A session that the computer still has is barred from the group (guards.ts), and its tickets end with the group's epoch. */
+/**
+ * Retires a computer from one group. Its current session is barred from the group (guards.ts), and a new epoch
+ * invalidates its tickets.
+ */
 function retire(tx: Transaction, group: Group, daemon: Daemon): void {
   const { state } = tx;
   const { user, fingerprint, session } = daemon;
@@ -145,7 +154,7 @@ export function addRetirement(state: State, retirement: Retirement): void {
   state.records.insert(retirement);
 }
 
-/** The oldest that bars no session, once the group has too many. */
+/** Returns the retirement to evict if the group is at the limit: the oldest that bars no session. */
 function retirementToForget({ sessions }: State, { retirements }: Group): Retirement | undefined {
   if (retirements === null || retirements.size < RETIREMENTS_PER_GROUP_MAX) return undefined;
   return [...retirements.values()].filter(({ session }) => !sessions.has(session)).sort((a, b) => a.index - b.index)[0];

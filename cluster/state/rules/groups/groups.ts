@@ -1,4 +1,4 @@
-// Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
+// The commands that create, join and leave groups. Removing a member also removes that member's shares in the group.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -91,7 +91,7 @@ export const groupRules = {
     return {};
   },
 
-  /** Also takes back one's own request. */
+  /** Leaves a group, or withdraws the caller's join request. */
   leave_group(tx, { group_id, last_copies }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
@@ -152,7 +152,7 @@ export const groupRules = {
     };
   },
 
-  /** Again: nothing changes. */
+  /** Sets whether every member may change all files. Idempotent. */
   allow_edits(tx, { group_id, everyone }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
@@ -193,7 +193,7 @@ interface MemberParams {
   readonly user_id: string;
 }
 
-/** The pending request that the owner or an admin decides on. */
+/** Returns the pending join request, after checking that the caller manages the group. */
 function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): Request {
   const { user } = tx.session().daemon;
   const group = requireGroup(tx.state, group_id);
@@ -209,7 +209,10 @@ function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): R
   );
 }
 
-/** Another computer may have given up its copy since the caller listed them. @throws MtError VERSION_CONFLICT */
+/**
+ * Throws VERSION_CONFLICT if the member has last copies that the caller has not confirmed. Another computer may have
+ * dropped its copy since the caller listed them.
+ */
 function requireLastCopiesKnown({ state }: Transaction, { group, user }: Member, known: LastCopies | undefined): void {
   if (known === undefined || isCovered(lastCopiesOf(state, group, { user, fingerprint: null }), known)) return;
   throw new MtError(
@@ -235,7 +238,7 @@ export function handOver(tx: Transaction, member: Member, { keepsInvitations = f
   tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
 }
 
-/** For a member who is not the owner. No invitation that exists now undoes it. */
+/** Removes a member other than the owner, and bars that user from the existing invitations. */
 export function removeMember(tx: Transaction, member: Member): void {
   endMembership(tx, member, true);
   revokeRedeemed(tx, member.user, invitationsInto(tx.state, member.group));

@@ -25,7 +25,11 @@ export function endShares({ state }: Transaction, group: Group, user: User): voi
     startJob(state, { kind: 'orphans', tree: group.number, subject: user.id }, { by: state.stamp.by || user.id });
 }
 
-/** It rewrites no version. @param leaver as for `SharerSets.remove`. @returns whether the daemons shared anything in the group. */
+/**
+ * Removes daemons from the group's sharer sets, without rewriting any version.
+ * @param leaver as for `SharerSets.remove`.
+ * @returns whether the daemons shared anything in the group.
+ */
 export function removeSharers(state: State, group: Group, all: readonly Daemon[], leaver: User | null): boolean {
   const daemons = all.filter(({ shareCount }) => shareCount > 0);
   const mayBeRetiredHolder =
@@ -46,7 +50,11 @@ export function removeSharers(state: State, group: Group, all: readonly Daemon[]
   return held.size > 0;
 }
 
-/** The job for the versions whose last copy left with a member: each current one falls back to an earlier version, or is removed. */
+/**
+ * Runs a step of the job for versions whose last copy left with a member. Each current version falls back to an earlier
+ * one, or is removed.
+ * @returns whether the job is done.
+ */
 export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Job): boolean {
   const { state } = tx;
   const limit = Math.ceil(state.budget / ROWS_PER_ORPHAN);
@@ -77,7 +85,9 @@ export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Jo
   return files.length < limit;
 }
 
-/** Another member's copy may still be on its way into the state: of this version, or of one that would take its place. */
+/**
+ * Applies pending hold jobs to this version, or else to its possible fallbacks, and reports whether it now has a copy.
+ */
 function isHeldAfterAll(tx: Transaction, file: File): boolean {
   holdAheadOfJobs(tx, file);
   if (file.completeCount > 0) return true;
@@ -85,7 +95,10 @@ function isHeldAfterAll(tx: Transaction, file: File): boolean {
   return false;
 }
 
-/** The user has no session and no membership any more. Nobody can log in, and the name stays taken until the user's files have passed on. */
+/**
+ * Disables an account that has no sessions or memberships left, and starts the job that removes it. The name stays
+ * taken until the user's files are reassigned.
+ */
 export function closeAccount(tx: Transaction, user: User): void {
   const { state } = tx;
   if (hasOldRules(state)) bequeathAtOnce(state, user);
@@ -104,7 +117,11 @@ function closingOf({ id }: User): JobKey {
 /** The group's id; whether its earlier versions are being read; and the last key that was read. */
 type Position = [group: string, isRetired: boolean, age: number, dir: number, name: string];
 
-/** The job that passes a closed account's files, links and directories to the owners of their groups, and then removes the account. */
+/**
+ * Runs a step of the job that reassigns a closed account's entries to their groups' owners and then removes the
+ * account.
+ * @returns whether the job is done.
+ */
 export function bequeath(tx: Transaction, job: Job): boolean {
   const { state } = tx;
   const user = state.users.get(job.subject)!;
@@ -117,7 +134,10 @@ export function bequeath(tx: Transaction, job: Job): boolean {
   return true;
 }
 
-/** Members may move the user's files meanwhile, so the search goes round until none is left. */
+/**
+ * Reassigns one batch of entries, and returns the next position. Members may move files meanwhile, so the scan wraps
+ * around until none is left.
+ */
 function bequeathSome(state: State, user: User, [id, isRetired, age, dir, name]: Position): Position {
   const group = state.groups.get(id);
   state.settle();

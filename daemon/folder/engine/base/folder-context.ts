@@ -1,4 +1,4 @@
-// What the parts that the workspace is made of may use of it.
+// The subset of the workspace that its own components may use.
 import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';

@@ -24,7 +24,7 @@ export class MoveRunner {
     this.#onFailure = onFailure;
   }
 
-  /** No round may run meanwhile. */
+  /** Whether a move is running or unfinished. No round may run meanwhile. */
   get isPending(): boolean {
     return this.#isRunning || this.#loop.space.record.movingFrom !== null;
   }
@@ -39,7 +39,10 @@ export class MoveRunner {
       void this.#run();
   }
 
-  /** The base moves with the files, so the marker goes first. Call it within a turn. */
+  /**
+   * Creates the marker in the new root. The base moves with the files, so the marker must come first. Call it from a
+   * task of the engine's queue.
+   */
   async markNewRoot(): Promise<void> {
     const { disk, marker, db } = this.#loop.space;
     disk.unwatch('', true);

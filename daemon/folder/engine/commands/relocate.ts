@@ -90,7 +90,10 @@ export class Relocation {
     await this.#mover.flush();
   }
 
-  /** Once the record no longer names the old directory. What cannot be removed is harmless. */
+  /**
+   * Removes the old marker and private directories, once the record no longer names the old directory. What cannot be
+   * removed is harmless.
+   */
   async removeOldMarker(): Promise<void> {
     const { record } = this.#space;
     const { stagingDirectory, archiveDirectory } = this.#space;
@@ -110,7 +113,7 @@ export class Relocation {
     if (isStore || pathWithin(record.path, source.root) !== null) orNull(() => rmdirSync(source.root));
   }
 
-  /** @returns the new stamps by name. */
+  /** Moves the archived files. @returns the new stamps by name. */
   async #moveArchive(): Promise<Map<string, Local>> {
     const stamps = new Map<string, Local>();
     for (const page of this.#space.archived.pages(1_000)) {
@@ -123,7 +126,10 @@ export class Relocation {
     return stamps;
   }
 
-  /** A two-way folder takes everything along. An entry that has one of its names at the new place becomes a conflict copy. */
+  /**
+   * Moves every entry, as a two-way folder does. An entry that has one of its names at the new place becomes a conflict
+   * copy.
+   */
   async #moveAll(directory: string): Promise<void> {
     const source = this.#source;
     const target = this.#target;
@@ -147,7 +153,7 @@ export class Relocation {
     }
   }
 
-  /** A keeper takes only the group's files along, and leaves the entries of the new directory as they are. */
+  /** Moves only the group's files, as a keeper does, and leaves the entries of the new directory as they are. */
   async #moveSynced(): Promise<void> {
     const space = this.#space;
     for (const row of space.trees.below('')) {
@@ -186,7 +192,10 @@ export class Relocation {
     return bundleStamp(disk, diskPath, { isLeftOut: extrasTest(this.#space, diskPath, bundle.content) });
   }
 
-  /** An interrupted move may have changed the ctime, and a copy keeps the mtime only to the millisecond. */
+  /**
+   * Reports whether the entry on the disk is still the group's version. An interrupted move may have changed the ctime,
+   * and a copy keeps the mtime only to the millisecond.
+   */
   #isGroups(local: Local, diskPath: string, stat: Stat): boolean {
     if (local.kind === 'bundle')
       return [this.#source, this.#target].some((disk) => this.#stampOf(disk, diskPath, local) === local.mtime);
@@ -194,7 +203,10 @@ export class Relocation {
     return stat.size === local.size && mtimeMsOf(fileEntry(stat, '')) === mtimeMsOf(local);
   }
 
-  /** @returns the entry's new stamp, if it was as `known` describes it. Any other entry is hashed by the next scan. */
+  /**
+   * Moves one entry.
+   * @returns the entry's new stamp, if it was as `known` describes it. Any other entry is hashed by the next scan.
+   */
   async #move(from: string, to: string, known: Local | null): Promise<Local | null> {
     const before = this.#source.stat(from);
     if (!before) return null;
@@ -223,7 +235,7 @@ export class Relocation {
     for (const [waiting, { path, local }] of this.#displaced) this.#loop.parts.archive.adopt(waiting, path, local!);
   }
 
-  /** A directory that still has the user's files stays. */
+  /** Removes the emptied source directories. A directory that still has the user's files stays. */
   #removeDirectories(): void {
     for (const path of this.#mover.directories.toReversed()) orNull(() => this.#source.removeDirectory(path));
   }

@@ -1,6 +1,6 @@
-// Applies the options of `mt keep` to a folder. A plan lists the group, runs the planner, and hands the result to the engine (admissions.ts)
-// and to the archive. With a limit every download waits for a plan. Without one the engine fetches at once, and plans are rare: they only
-// look after retired versions.
+// Applies the options of `mt keep` to a folder. A plan lists the group, runs the planner, and hands the result to the
+// engine (admissions.ts) and to the archive. With a limit every download waits for a plan. Without one the engine
+// fetches at once, and plans are rare: they only manage retired versions.
 //
 //   trackers ──▶ listing ─┐                             ┌─▶ admissions ──▶ reconciler: fetch, hold or evict a path
 //                         ├─▶ inventory ──▶ planKeep() ─┤
@@ -31,10 +31,10 @@ import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
 
 /** Without a limit, a change is followed by a plan within this time, or after ROUTINE_PAUSE. */
 const AFTER_CHANGE_MS = 30_000;
-/** After a failure, and while space is short: nothing reports that some was freed. */
+/** The delay of the next plan after a failure, and while space is short: no event reports freed space. */
 const RETRY_MS = 10_000;
 const PAUSE_MS_MIN = 200;
-/** Versions expire without any event. */
+/** The longest pause between plans, because versions expire without any event. */
 const IDLE_MS = 10 * 60_000;
 /** A plan reads the whole group. One that nothing waits for follows the last one no sooner than this. */
 const ROUTINE_PAUSE = { msPerVersion: 500, maxMs: 60 * 60_000 };
@@ -60,7 +60,7 @@ export class Keeper {
   readonly #tenant: Tenant = { canPlan: () => this.#mayPlan(), requestPlan: () => this.#request() };
   /** By hash: failed downloads into the archive, and refused evictions. */
   readonly #failures = new Map<string, { path: string; error: MtError | null; untilMs: number }>();
-  /** Rises whenever something needs a plan before the folder is up to date. */
+  /** Incremented whenever something needs a plan before the folder is up to date. */
   #requested = 0;
   #planned = 0;
   /** Blocked versions for which a plan was requested. */
@@ -70,7 +70,7 @@ export class Keeper {
   #isOverdue = false;
   /** Plans in a row that needed another one. */
   #followUpCount = 0;
-  /** What the keeper took of a full disk when it planned the downloads that are not finished yet; otherwise 0. */
+  /** The keeper's usage of a full disk when it planned the unfinished downloads; otherwise 0. */
   #bytesWhenFull = 0;
   /** The end of ROUTINE_PAUSE. */
   #routineAtMs = 0;
@@ -99,7 +99,7 @@ export class Keeper {
     this.configure();
   }
 
-  /** Whether a plan is owed, or versions are being fetched into the archive. */
+  /** Whether a plan is pending, or versions are being fetched into the archive. */
   get isBusy(): boolean {
     return isKeeper(this.#space.record) && (this.#planned !== this.#requested || this.#archiveFetcher.isBusy);
   }
@@ -109,7 +109,7 @@ export class Keeper {
     return [...this.#failures.values()].flatMap(({ path, error }) => (error ? { path, message: error.message } : []));
   }
 
-  /** The folder's record has changed. */
+  /** Resets the keeper and requests a plan, after the folder's record has changed. */
   configure(): void {
     this.#space.quota = isKeeper(this.#space.record) ? this.#admissions : null;
     this.shortfall = NO_SHORTFALL;
@@ -122,7 +122,7 @@ export class Keeper {
     this.#request();
   }
 
-  /** Copies were made or lost, or a daemon came or went. */
+  /** Schedules a plan after copies were made or lost, or a daemon came or went. */
   onSources(): void {
     const isUrgent = this.#hasLimits() || this.#lacksRetired || this.shortfall.short + this.shortfall.sourceless > 0;
     if (isKeeper(this.#space.record)) this.#schedule.within(isUrgent ? 0 : AFTER_CHANGE_MS);
@@ -156,7 +156,7 @@ export class Keeper {
     return roomBytes !== null || copies !== null;
   }
 
-  /** The store's folders share one. */
+  /** The disk that the store's folders share; undefined for any other folder. */
   get #sharedDisk(): SharedDisk | undefined {
     const { settings, ports } = this.#space;
     return settings.isStore && !this.#hasLimits() ? ports.sharedDisk : undefined;
@@ -174,7 +174,10 @@ export class Keeper {
     return this.#disk.isShort;
   }
 
-  /** Files that --room or --copies leave out do not make the folder lag behind the group. */
+  /**
+   * Reports whether the keeper lacks files that it should have. Files that --room or --copies leave out do not make the
+   * folder lag behind the group.
+   */
   #isBehind(): boolean {
     const { short, isDiskFull, sourceless } = this.shortfall;
     const isUnexplained = this.#planned !== this.#requested || (short > 0 ? isDiskFull : sourceless > 0);
@@ -208,7 +211,7 @@ export class Keeper {
     return isKeeper(record) && isReady && !record.isPaused && !this.#isMoving() && trackers.epoch() !== null;
   }
 
-  /** Whether a plan would only look after retired versions, on a disk with room. */
+  /** Reports whether a plan would only manage retired versions, on a disk with free space. */
   #isRoutine(): boolean {
     const isAwaited = this.#planned !== this.#requested || this.#isWaiting();
     return !isAwaited && !this.#isLimited() && deficitOf(this.#space.disk) === 0;
@@ -233,7 +236,11 @@ export class Keeper {
     this.#schedule.finish(Math.max(PAUSE_MS_MIN, listing.length * PAUSE_MS_PER_VERSION));
   }
 
-  /** @param listing is filled. @returns the time until the next plan. */
+  /**
+   * Lists the group, then makes and applies one plan.
+   * @param listing is filled.
+   * @returns the time until the next plan.
+   */
   async #plan(listing: Listed[]): Promise<number> {
     const { record, trackers, clock } = this.#space;
     const pauseMs = this.#routineAtMs - clock.monotonicMs();
@@ -253,13 +260,16 @@ export class Keeper {
     return this.#isWaiting() ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
   }
 
-  /** @returns the time until the plan that has to follow. */
+  /** Requests a follow-up plan. @returns its delay, which grows with each one in a row. */
   #followUp(): number {
     this.#requested++;
     return backoffMs({ minMs: PAUSE_MS_MIN, maxMs: RETRY_MS }, this.#followUpCount++);
   }
 
-  /** @returns false if downloads wait for evictions, so that another plan must follow. */
+  /**
+   * Plans from a listing, and starts the evictions and downloads.
+   * @returns false if downloads wait for evictions, so that another plan must follow.
+   */
   async #apply(listing: readonly Listed[]): Promise<boolean> {
     const space = this.#space;
     const { disk, record } = space;
@@ -337,7 +347,7 @@ export class Keeper {
     });
   }
 
-  /** @returns the bytes that were freed. */
+  /** Evicts the plan's archived versions. @returns the bytes that were freed. */
   async #evictArchived({ evict }: Plan<Item>): Promise<number> {
     const { space, evictor } = this.#parts;
     const batch = evict.filter(({ content }) => content.place === 'archive').slice(0, BATCH_ITEMS_MAX);
@@ -353,7 +363,7 @@ export class Keeper {
     });
     await evictor.evict(evictions);
     const left = batch.filter(({ content }) => space.archived.withContent(content.hash).length > 0);
-    // What waits for proof is planned again once the evictor has an answer.
+    // A version that waits for proof is planned again once the evictor has a result.
     for (const { content } of evictor.isBusy ? [] : left)
       this.#noteFailure(content.hash, content.path, 'LAST_COPY', null);
     const gone = batch.filter((eviction) => !left.includes(eviction));
@@ -396,7 +406,7 @@ export class Keeper {
   }
 }
 
-/** The planned downloads that fit now, before the evictions are done. None overtakes a more urgent one. */
+/** Returns the planned downloads that fit now, before the evictions are done. None overtakes a more urgent one. */
 function admit(planned: readonly Item[], freeBytes: number): readonly Item[] {
   let left = freeBytes;
   const end = planned.findIndex((item) => {

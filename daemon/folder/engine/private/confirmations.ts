@@ -37,7 +37,10 @@ export class Confirmations {
     this.#exclusions = exclusions;
   }
 
-  /** The mark for an entry that the scanner has found or that is about to be published. Another member's change does not end it. */
+  /**
+   * Returns the mark for an entry that the scanner has found or that is about to be published. Another member's change
+   * does not clear the mark.
+   */
   markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
     // Beside an entry of the group it may become a conflict copy, which is new. An edit of a file that the group has deleted is new too.
     if ((row.base && (row.remote || row.marks.unpacked)) || row.marks.unapplied) return null;
@@ -45,12 +48,15 @@ export class Confirmations {
     return unapplied && { unapplied };
   }
 
-  /** Such waits outlast another member's `--gitignore off`. */
+  /** Whether entries may have the mark `unapplied`, which outlasts another member's `--gitignore off`. */
   get #mayHaveUnapplied(): boolean {
     return this.#exclusions.usesGitignore || this.#space.db.progress.hasUsedGitignore === true;
   }
 
-  /** The .gitignore may have lost its flaw through another member since. */
+  /**
+   * Returns the `unapplied` mark that the entry had under its former name. Another member may have repaired the
+   * .gitignore since.
+   */
   #markBeforeRename({ local }: Row): Unapplied | null {
     if (!local?.inode || !this.#mayHaveUnapplied) return null;
     const rows = this.#space.trees.withInode(local.inode).filter((other) => other.local?.inode === local.inode);
@@ -58,7 +64,10 @@ export class Confirmations {
     return marks.find((mark) => typeof mark === 'object') ?? this.#exclusions.departures.of(local)?.unapplied ?? null;
   }
 
-  /** Makes the row wait if it must. `ask`: that depends on the trackers' verdict, which `onChecked` takes. */
+  /**
+   * Decides whether a step needs confirmation, and makes the row wait if so. `ask`: the caller must query the trackers,
+   * and pass their verdict to `onChecked`.
+   */
   review(row: Row, { op }: PublishStep): 'publish' | 'wait' | 'ask' {
     if (op !== 'put' && op !== 'mkdir' && op !== 'link') return 'publish';
     const marks = { ...row.marks, ...this.markOfNew(row) };
@@ -69,7 +78,10 @@ export class Confirmations {
     return 'wait';
   }
 
-  /** The group has these paths in a bundle that is being unpacked. They are not new, and would leave the group while they wait. */
+  /**
+   * Exempts the parts of a bundle that is being unpacked from confirmation. They are not new, and would be missing from
+   * the group while they wait.
+   */
   exempt(paths: readonly string[]): void {
     const { trees } = this.#space;
     for (const path of paths) {
@@ -79,10 +91,11 @@ export class Confirmations {
     }
   }
 
-  /** @param asked the row for which `review` answered `ask`. */
+  /** Records the trackers' purge verdict for a row for which `review` returned `ask`. */
   onChecked(asked: Row, { purged, at_path }: PurgeVerdict, how: Pick<PurgeCheck, 'isPart' | 'isGuess'>): void {
     const { trees, db } = this.#space;
-    // The trackers would have called a lost copy an old one, unless the group had it after the purge, or the purge followed their answer.
+    // The trackers would have called a lost copy an old one, unless the group had it after the purge, or the purge
+    // followed their response.
     const waits = at_path ? !isLostCopy(asked) || db.progress.isPurgedSinceLoss === true : purged;
     const purge = {
       content: asked.local!.content,
@@ -93,7 +106,7 @@ export class Confirmations {
     trees.update(asked.path, { marks: { ...trees.get(asked.path).marks, purge }, state: 'dirty' });
   }
 
-  /** What the status names, apart from the rows' problems. */
+  /** Yields the status entries of the waiting private files, whose rows have no problem. */
   *troubles(): Generator<{ file: string } & Reason> {
     for (const { path, rule } of this.#exclusions.privateFiles.waiting()) {
       const reason = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
@@ -134,7 +147,7 @@ export class Confirmations {
     return released;
   }
 
-  /** The folder continues in a copy, whose files' times do not show that they are older than a purge. */
+  /** Records that the folder continues in a copy, whose files' times do not show that they predate a purge. */
   onCopied(): void {
     const { db, clock } = this.#space;
     if (db.progress.purgeSeenAtMs !== undefined) db.progress.purgeSeenAtMs = Math.floor(clock.wallMs());
@@ -151,7 +164,7 @@ export class Confirmations {
 
   #needsCheck({ local, marks }: Row): boolean {
     const { purged, purgeSeenAtMs: seenAtMs } = this.#space.db.progress;
-    // An empty file tells nothing.
+    // An empty file reveals nothing.
     if (purged === undefined || seenAtMs === undefined || local!.size === 0) return false;
     if (marks.purge?.content === local!.content && marks.purge.seenAtMs === seenAtMs) return false;
     return marks.preexisting === true || mayPredate(local!, seenAtMs);
@@ -164,7 +177,10 @@ export class Confirmations {
   }
 }
 
-/** By its own times, which also cover a file that was ignored, unreadable or renamed meanwhile. A bundle has none. */
+/**
+ * Reports whether an entry may be older than `atMs`. It uses the file's own times, which also cover a file that was
+ * ignored, unreadable or renamed meanwhile. A bundle has no times.
+ */
 function mayPredate(local: Local, atMs: number): boolean {
   const times = [local.mtime, local.birth || local.ctime];
   return local.kind !== 'file' || times.some((mtime) => mtimeMsOf({ mtime }) <= atMs);

@@ -33,8 +33,9 @@ export class Exclusions {
   }
 
   /**
-   * For another folder to inherit. It takes the first record of a path that holds in its directory.
-   * @param rules a folder whose directory is missing has not adopted them.
+   * Returns the records that another folder inherits. That folder takes each path's first record that applies in its
+   * directory.
+   * @param rules the current rules, which a folder whose directory is missing has not adopted.
    */
   records(rules: IgnoreRules | null): ExclusionRecord[] {
     const { table, lookBack } = this.privateFiles;
@@ -54,7 +55,7 @@ export class Exclusions {
     return [...marks, ...[...all].map(([path, value]) => ({ kind, path, value, isOfRule: false }))];
   }
 
-  /** These rules, with the folder's .gitignore files and private files. */
+  /** Returns these rules, with the folder's .gitignore files and private files. */
   over(rules: IgnoreRules): Rules {
     const { gitignores } = this;
     return {
@@ -104,12 +105,18 @@ export class Exclusions {
     return true;
   }
 
-  /** The daemon has renamed an entry. The caller has everything at and below `to` scanned. */
+  /**
+   * Carries the private marks along after the daemon has renamed an entry. The caller requests a scan of `to` and its
+   * descendants.
+   */
   onMoved(from: string, to: string): void {
     this.privateFiles.onMoved(from, to, false);
   }
 
-  /** The scanner has found a directory. If the row did not have it, the user may have renamed it, or a run that crashed. */
+  /**
+   * Carries the private marks to a directory that the scanner has found. If the row lacked the directory, the user or a
+   * crashed run may have renamed it.
+   */
   onDirectoryFound(row: Row, found: Local): void {
     const { path, local } = row;
     const { privateFiles } = this;
@@ -122,13 +129,13 @@ export class Exclusions {
     }
   }
 
-  /** The scanner is about to read a directory's entries. */
+  /** Updates a directory's rules and private marks before the scanner reads its entries. */
   onReading(directory: string): void {
     this.refresh(directory);
     this.privateFiles.onReading(directory);
   }
 
-  /** The scanner has found an ignored entry. */
+  /** Records an ignored entry that the scanner has found. */
   onIgnored({ path, base }: Row, isDirectory: boolean): void {
     const { trees } = this.#space;
     // After a new rule or a directory's move, the row of an unchanged entry is still synced.
@@ -138,7 +145,10 @@ export class Exclusions {
     if (!base) this.privateFiles.onSeenInside(path, isDirectory);
   }
 
-  /** The row's local entry is about to be replaced by `next`. An ignored row loses `unapplied`, so a private mark takes its place. */
+  /**
+   * Preserves what keeps a local entry private before the entry is replaced by `next`. An ignored row loses
+   * `unapplied`, so a private mark takes its place.
+   */
   onReplacing(row: Row, next: Local | null): void {
     const { path, base, local, marks } = row;
     this.departures.note(row, next);
@@ -152,7 +162,9 @@ export class Exclusions {
     this.privateFiles.add(path, isDirectory, [{ ...cover, isLost: true }]);
   }
 
-  /** Whether a symlink led out of the folder before its directory was moved. It is marked then. */
+  /**
+   * Marks a symlink as private if it led out of the folder before its directory was moved, and reports whether it did.
+   */
   marksSymlink(path: string, target: string): boolean {
     const origin = this.privateFiles.lookBack
       .formerPaths(path)
@@ -176,12 +188,17 @@ export class Exclusions {
     return isChanged;
   }
 
-  /** True also until the scan after `--gitignore off` has finished. False before the first scan. */
+  /**
+   * Whether .gitignore files count as rules. True also until the scan after `--gitignore off` has finished. False
+   * before the first scan.
+   */
   get usesGitignore(): boolean {
     return this.#rules?.usesGitignore === true || this.privateFiles.lookBack.formerRules.length > 0;
   }
 
-  /** Why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned. */
+  /**
+   * Returns why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned.
+   */
   flawAbove(path: string): Unapplied | null {
     const mayHaveFormer =
       this.#space.db.progress.hasUsedGitignore || this.gitignores.records.all.size > 0 || this.gitignores.hasChanges;
@@ -199,7 +216,7 @@ export class Exclusions {
     return flawed[0] ? { flaw: flawed[0].flaw, levels: [...new Set(flawed.map(({ level }) => level))] } : null;
   }
 
-  /** One sentence for each .gitignore that cannot be applied whole. */
+  /** Returns one sentence for each .gitignore that cannot be applied whole. */
   flaws(): string[] {
     return [...this.gitignores.records.all].flatMap(([directory, { patterns }]) => {
       const flaw = flawOf(patterns);
@@ -207,7 +224,10 @@ export class Exclusions {
     });
   }
 
-  /** Whether the group has a .gitignore above this path that is still to be fetched. A new entry is not published before that. */
+  /**
+   * Reports whether the group has a .gitignore above this path that is still to be fetched. A new entry is not
+   * published before that.
+   */
   awaitsGitignore(path: string): boolean {
     const { trees, hasMarker } = this.#space;
     if (!this.#rules?.usesGitignore || !hasMarker || lastName(path) === GITIGNORE) return false;
@@ -218,7 +238,10 @@ export class Exclusions {
     });
   }
 
-  /** Has the .gitignore files at and above a directory reconciled again if the entries that stay in a deselected place have changed. */
+  /**
+   * Marks the .gitignore rows at and above a directory dirty if the entries that stay at a deselected path have
+   * changed.
+   */
   reviewGitignores(directory: string): void {
     const { trees, policy } = this.#space;
     if (!this.#rules?.usesGitignore || policy.mode !== 'two-way') return;
@@ -230,17 +253,20 @@ export class Exclusions {
     }
   }
 
-  /** @returns the directories above a path whose .gitignore has changed since the scan. */
+  /**
+   * Rereads the .gitignore files above a path.
+   * @returns the directories above a path whose .gitignore has changed since the scan.
+   */
   refreshAbove(path: string): string[] {
     return this.usesGitignore ? directoriesAbove(path).filter((directory) => this.refresh(directory)) : [];
   }
 
-  /** Every requested scan has finished, so the look back ends. @param isFull one of the whole folder. */
+  /** Ends the look-back once every requested scan has finished. @param isFull the whole folder was scanned. */
   onScanned(isFull: boolean): void {
     const { trees, isActive } = this.#space;
     const { gitignores, privateFiles } = this;
     const { lookBack } = privateFiles;
-    // An ended folder does not look at ignored entries.
+    // An inactive folder does not scan ignored entries.
     if (!isActive) return;
     const changed = gitignores.changedByOthers();
     const roots = isFull && lookBack.formerRules.length > 0 ? [''] : changed;
@@ -264,12 +290,15 @@ export class Exclusions {
     this.#hasLookedBack &&= lookBack.isActive;
   }
 
-  /** After a rollback, or after records were inherited. */
+  /** Reads the stored records again after a rollback, or after records were inherited. */
   reload(): void {
     for (const part of [this.gitignores, this.departures.records, this.privateFiles]) part.reload();
   }
 
-  /** Ends the wait for some of the .gitignore files that could not be applied whole. The entries that waited for no other are judged anew. */
+  /**
+   * Ends the wait for some of the .gitignore files that could not be applied whole. The entries that waited for no
+   * other are reconciled again.
+   */
   #endUnapplied(root: string, isMeant: (directory: string | undefined) => boolean): void {
     const { trees } = this.#space;
     for (const { path, marks } of trees.below(root)) {
@@ -281,7 +310,10 @@ export class Exclusions {
   }
 }
 
-/** An unsettled file has an inode, and was judged by the rules. An unsettled directory has just disappeared. */
+/**
+ * Reports whether the scan could not read the entry. An unsettled file has an inode, and was matched against the rules.
+ * An unsettled directory has just disappeared.
+ */
 function isUnread(row: Row): boolean {
   const isVanishing = row.local?.kind === 'unsettled' && row.local.inode === '' && row.base?.local.kind !== 'file';
   return isVanishing || row.local?.kind === 'problem' || isMissingMount(row);

@@ -8,7 +8,10 @@ import type { FolderDb } from '../database/folder-db.ts';
 import { isSameMark, type Mark, merged } from './mark.ts';
 
 const CHUNK_MARKS = 500;
-/** A build may make its directory anew every minute, and a deleted directory cannot be told from one that has left the folder. */
+/**
+ * The most directories remembered for one path. A build may recreate its directory every minute, and a deleted
+ * directory is indistinguishable from one that has left the folder.
+ */
 const DIRECTORIES_PER_PATH_MAX = 8;
 
 export interface Identity {
@@ -30,7 +33,7 @@ interface Keys {
   readonly parent: string;
   readonly directory: Identity | null;
   readonly own: string;
-  /** Its key while its identity is not known. */
+  /** The directory's key while its identity is unknown. */
   readonly unknown: string;
 }
 
@@ -39,9 +42,9 @@ export class MarkTable {
   readonly #places = new Map<string, Place>();
   /** For each changed place, the index of its first mark that is not stored. */
   readonly #unflushed = new Map<Place, number>();
-  /** Neighbours mostly have equal marks, and then share one object. */
+  /** The mark that was set last. Neighbours mostly have equal marks, and then share one object. */
   #latest: Mark | null = null;
-  /** Of the directory that last got a mark. */
+  /** The keys of the directory that last got a mark. */
   #keys: Keys | null = null;
 
   constructor(db: FolderDb) {
@@ -65,7 +68,11 @@ export class MarkTable {
       if (key === path) for (const [name, mark] of marks) yield [join(path, name), mark];
   }
 
-  /** @param mark null ends it. @param directory the one that has the entry; null if that is not known. */
+  /**
+   * Sets a path's mark under both keys.
+   * @param mark null removes it.
+   * @param directory the entry's parent; null if unknown.
+   */
   set(path: string, mark: Mark | null, directory: Identity | null): void {
     if (this.#keys?.parent !== parentOf(path) || this.#keys.directory !== directory)
       this.#keys = keysOf(parentOf(path), directory);
@@ -85,7 +92,8 @@ export class MarkTable {
   }
 
   /**
-   * A directory brings its marks to the path at which it is found. Without a birth time, it might only reuse a deleted one's inode.
+   * Carries a directory's marks to the path at which it is found. Without a birth time, it might only reuse a deleted
+   * one's inode.
    * @returns where it was last seen, if it has marks.
    */
   onFound(path: string, directory: Identity): string | undefined {
@@ -95,12 +103,12 @@ export class MarkTable {
     return former;
   }
 
-  /** The directories that have marks. */
+  /** Returns the directories that have marks. */
   directories(): (Identity & { readonly path: string })[] {
     return [...this.#places.values()].flatMap(({ key, path }) => (key === path ? [] : { ...identityOf(key), path }));
   }
 
-  /** Brings the marks of a renamed directory's descendants too, since a scan may not reach them. */
+  /** Carries along the marks of a renamed directory's descendants too, since a scan may not reach them. */
   onMoved(from: string, to: string, hasLeft: (path: string, directory: Identity) => boolean): void {
     for (const place of [...this.#places.values()]) {
       const { key, path } = place;

@@ -1,5 +1,5 @@
-// A private mark: the record that this computer has ignored an entry, with each rule that has covered it. Each cover ends by itself, or the
-// end of one rule would publish a file that another one was meant to keep private.
+// A private mark: the record that this computer has ignored an entry, with each rule that has covered it. Each cover is
+// lifted separately, or the removal of one rule would publish a file that another one was meant to keep private.
 
 import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
 import type { IgnoreRules, Match } from '../../rules/ignore.ts';
@@ -21,7 +21,7 @@ export interface Mark {
   /** Invariant: not empty. */
   readonly covers: readonly Cover[];
   readonly isDirectory: boolean;
-  /** Unix ms at which the entry was first missed. */
+  /** Unix ms at which the entry was first found missing. */
   readonly absentSinceMs?: number;
 }
 
@@ -34,14 +34,14 @@ export const UNREAD = '.';
  */
 export const SEEN = '\u0001';
 
-/** Gives the covers that take the place of one. */
+/** A function that returns the covers that replace one cover. */
 export type Revision = (cover: Cover, path: string, mark: Mark) => Cover | readonly Cover[];
 
 export function coverAt(origin: string, isDirectory: boolean, { source, rule }: Match): Cover {
   return { source, rule, parent: parentOf(origin), isDirectory };
 }
 
-/** Compared field by field, because one scan may compare 100,000 marks. */
+/** Reports whether two marks are equal. It compares field by field, because one scan may compare 100,000 marks. */
 export function isSameMark(a: Mark | null, b: Mark | null): boolean {
   if (a === b || !a || !b) return a === b;
   const isSameEntry = a.isDirectory === b.isDirectory && a.absentSinceMs === b.absentSinceMs;
@@ -62,24 +62,30 @@ export function originOf({ parent, name }: Cover, path: string): string {
   return join(parent, name ?? lastName(path));
 }
 
-/** A cover of the entry at `from`, for the entry at `to`. Its origin stays. */
+/** Adapts a cover of the entry at `from` to the entry at `to`. Its origin stays. */
 export function transferred(cover: Cover, from: string, to: string): Cover {
   return lastName(from) === lastName(to) ? cover : { name: lastName(from), ...cover };
 }
 
-/** The covers that apply to an entry of this kind. `build/` has never covered a file that takes the directory's name. */
+/**
+ * Returns the covers that apply to an entry of this kind. `build/` has never covered a file that takes the directory's
+ * name.
+ */
 export function coversFor(mark: Mark | null | undefined, isDirectory: boolean): readonly Cover[] {
   if (!mark?.isDirectory || isDirectory) return mark?.covers ?? [];
   return mark.covers.filter(({ rule, name }) => name !== undefined || !lineOf(rule).endsWith('/'));
 }
 
-/** The covers of the path rules that reach into a directory. */
+/** Returns the covers of the path rules that reach into a directory. */
 export function coversInside(rules: IgnoreRules, directory: string): Cover[] {
   const inside = join(directory, UNREAD);
   return rules.reachingInto(directory).map((match) => ({ ...coverAt(inside, false, match), pattern: match.rule }));
 }
 
-/** A later cover replaces an earlier one of the same rule. A .gitignore line is the same rule after its file has moved. */
+/**
+ * Deduplicates covers. A later cover replaces an earlier one of the same rule. A .gitignore line is the same rule after
+ * its file has moved.
+ */
 export function merged(covers: readonly Cover[]): readonly Cover[] {
   if (covers.length < 2) return covers;
   if (covers.every((cover) => isSameCover(cover, covers[0]!))) return covers.slice(-1);
@@ -101,7 +107,9 @@ export function revised(mark: Mark, path: string, revision: Revision): Mark | nu
   return covers.length > 0 ? { ...mark, covers } : null;
 }
 
-/** Whether these `!` rules, given without the `!`, name the marked entry or the cover's origin. */
+/**
+ * Returns a predicate for whether these `!` rules, given without the `!`, name the marked entry or the cover's origin.
+ */
 export function negatedBy(patterns: readonly string[]): (...cover: Parameters<Revision>) => boolean {
   const matcher = new Matcher(patterns);
   return (cover, path, { isDirectory }) =>
@@ -110,8 +118,8 @@ export function negatedBy(patterns: readonly string[]): (...cover: Parameters<Re
 }
 
 /**
- * Lifts the covers whose rules people have removed or negated with `mt ignore`. Another rule that matches the origin takes over: after a
- * restore of the trackers, that is the kept rule.
+ * Returns a revision that lifts the covers whose rules people have removed or negated with `mt ignore`. Another rule
+ * that matches the origin takes over: after a restore of the trackers, that is the kept rule.
  * @param known the `!` rules that were in force before, and so lift nothing.
  */
 export function liftedBy(

@@ -1,5 +1,6 @@
-// The life of private marks. The scanner marks an entry when it first sees it ignored, and a marked path is ignored. A mark ends only here,
-// so a way of losing a rule that nobody has thought of makes a file wait instead of publishing it.
+// The lifecycle of private marks. The scanner marks an entry when it first sees it ignored, and a marked path is
+// ignored. A mark ends only here, so a way of losing a rule that nobody has thought of makes a file wait instead of
+// publishing it.
 //
 //   seen ignored ──▶ quiet ◀──▶ waiting (no rule covers its path or its origin)
 //                      │           └─▶ ends by --confirm, by lifting, or because the group has the entry as it is
@@ -50,9 +51,9 @@ export class PrivateFiles {
   readonly #gitignores: GitignoreFiles;
   /** Set before the first scan. */
   #rules!: IgnoreRules;
-  /** The marked paths that may wait, so that a status need not judge all marks. Each start finds them again. */
+  /** The marked paths that may wait, so that a status need not evaluate all marks. Each start finds them again. */
   readonly #unruled = new Set<string>();
-  /** By inode, so that an entry goes on waiting under a new name. */
+  /** The waiting entries by inode, so that an entry goes on waiting under a new name. */
   readonly #waitingEntries: PathRecords<WaitingEntry>;
   /** The directory whose entries are being marked. */
   #directory: { readonly path: string; readonly identity: Identity | null } | null = null;
@@ -90,7 +91,10 @@ export class PrivateFiles {
     this.table.revise((mark, path) => revised(mark, path, revision));
   }
 
-  /** The rule of a mark at or above the path, or of one that the next scan will make. @param rules they may not be adopted yet. */
+  /**
+   * Returns the rule of a mark at or above the path, or of one that the next scan will make.
+   * @param rules they may not be adopted yet.
+   */
   ruleOf(rules: IgnoreRules, path: string, isDirectory: boolean): string | null {
     if (this.table.isEmpty && !this.lookBack.isActive) return null;
     return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
@@ -121,7 +125,7 @@ export class PrivateFiles {
     if (this.#unruled.has(path) && this.#uncoveredAt(path)) this.#noteWaiting(path);
   }
 
-  /** The scanner has found an entry. If that has waited under another name, the rename is no decision to publish it. */
+  /** Keeps a scanned entry waiting if it waited under another name: a rename is not a decision to publish it. */
   followRename(path: string, stat: Stat): void {
     const known = this.#waitingEntries.all.get(stat.inode);
     if (!known || known.path === path) return;
@@ -152,7 +156,7 @@ export class PrivateFiles {
     this.add(seen, isDirectory, lines);
   }
 
-  /** The look back is about to end, and the scan could not read this file or directory. */
+  /** Marks a file or directory that the scan could not read, before the look-back ends. */
   onUnreadable(path: string): void {
     this.add(path, false, this.lookBack.covers(this.#rules, path, true));
     this.markUnread(path);
@@ -168,10 +172,13 @@ export class PrivateFiles {
     this.add(path, isDirectory, this.#coversAbove(path));
   }
 
-  /** An ignored or unreadable directory gets one mark for the rules that may match inside. So do the directories in it that they name. */
+  /**
+   * Gives an ignored or unreadable directory one mark for the rules that may match inside, and likewise the
+   * subdirectories that those rules name.
+   */
   markUnread(directory: string): void {
     const present = coversInside(this.#rules, directory);
-    // One that a .gitignore covers would wait as a whole.
+    // A directory that a .gitignore covers would wait as a whole.
     const countsGitignores = !this.table.at(directory)?.covers.some(({ source }) => source === 'gitignore');
     const former = this.lookBack.coversInside(this.#rules, directory, countsGitignores);
     this.add(join(directory, UNREAD), false, [...former, ...present]);
@@ -179,7 +186,7 @@ export class PrivateFiles {
       if (this.#stat(join(directory, name))?.kind === 'directory') this.markUnread(join(directory, name));
   }
 
-  /** The scanner is about to read a directory. Its `UNREAD` mark passes to its entries. */
+  /** Passes a directory's `UNREAD` mark to its entries, before the scanner reads them. */
   onReading(directory: string): void {
     this.#directory = null;
     const unread = this.table.at(join(directory, UNREAD));
@@ -197,7 +204,7 @@ export class PrivateFiles {
     if (isRead) this.#set(join(directory, UNREAD), null);
   }
 
-  /** A directory brings its marks. @returns the paths at which it may have been marked. */
+  /** Carries a directory's marks to its current path. @returns the paths at which it may have been marked. */
   onDirectoryFound({ path, base, local }: Row, { inode, ctime: birth }: Local): string[] {
     const { disk, db } = this.#space;
     this.#directory = null;
@@ -218,7 +225,10 @@ export class PrivateFiles {
     });
   }
 
-  /** The user's own edit of this directory's .gitignore is about to take effect. It lifts what it alone has uncovered. */
+  /**
+   * Lifts the covers that the user's own edit of this directory's .gitignore alone removes, just before the edit takes
+   * effect.
+   */
   onOwnEdit(directory: string): void {
     const { current, beforeAll } = this.#gitignores;
     const after: GitignoreLookup = (level) => (level === directory ? current : beforeAll)(level);
@@ -228,7 +238,10 @@ export class PrivateFiles {
     });
   }
 
-  /** The entries that wait for `mt sync --confirm`. An absent one counts if the group has its path, because that is not fetched meanwhile. */
+  /**
+   * Yields the entries that wait for `mt sync --confirm`. An absent one counts if the group has its path, because that
+   * is not fetched meanwhile.
+   */
   *waiting(): Generator<{ path: string; rule: string }> {
     const { trees, record } = this.#space;
     for (const path of record.mode === 'receive' ? [] : this.#unruled) {
@@ -240,7 +253,7 @@ export class PrivateFiles {
     }
   }
 
-  /** Ends a mark, and none below it. The caller has the path scanned again. */
+  /** Removes a path's mark, but none below it. The caller requests a scan of the path. */
   release(path: string): void {
     this.#directory = null;
     this.#set(path, null);
@@ -248,14 +261,15 @@ export class PrivateFiles {
     if (this.#waitingEntries.all.size > 0) this.#waitingEntries.delete(this.#stat(path)?.inode ?? '');
   }
 
-  /** Whether a waiting file is to be hashed, because the group may have its content at its path. */
+  /** Reports whether a waiting file is to be hashed, because the group may have its content at its path. */
   mayEqualGroup({ path, remote }: Row, size: number): boolean {
     return remote?.kind === 'file' && remote.size === size && this.#uncoveredAt(path) !== null;
   }
 
   /**
-   * Reviews the mark of a row that rests as ignored. Without a rule, it ends if the group has the entry as it is. The entries of such a
-   * directory then wait one by one. @returns whether the path is to be scanned again.
+   * Reviews the mark of a row that rests as ignored. Without a rule, the mark is removed if the group has the entry as
+   * it is. The entries of such a directory then wait one by one.
+   * @returns whether the path is to be scanned again.
    */
   review(row: Row): boolean {
     const { path, base, local, remote } = row;
@@ -282,7 +296,7 @@ export class PrivateFiles {
     return true;
   }
 
-  /** Once a day, ends the marks of long absent entries. Their rule would mark them again. */
+  /** Once a day, removes the marks of long absent entries. Their rule would mark them again. */
   onFullScan(): void {
     const { db, clock } = this.#space;
     const nowMs = Math.floor(clock.wallMs());
@@ -314,7 +328,10 @@ export class PrivateFiles {
     );
   }
 
-  /** A directory's mark is about to end. It passes to the entries that were seen in it, which may be written again. */
+  /**
+   * Passes a directory's mark, before its removal, to the entries that were seen in the directory and may be written
+   * again.
+   */
   #passToSeen(directory: string): void {
     for (const [name, { isDirectory }] of this.table.marksIn(directory)) {
       if (!name.startsWith(SEEN)) continue;
@@ -325,7 +342,7 @@ export class PrivateFiles {
     }
   }
 
-  /** The path's mark, if nothing else keeps it private. */
+  /** Returns the path's mark, if nothing else keeps it private. */
   #uncoveredAt(path: string): Mark | null {
     const mark = this.table.at(path);
     if (!mark || mark.covers.some((cover) => this.#mayHold(cover, path))) return null;
@@ -336,7 +353,10 @@ export class PrivateFiles {
     return isCovered ? null : mark;
   }
 
-  /** `adopt` has lifted the covers of other sources whose rules are gone. */
+  /**
+   * Reports whether a cover's rule may still match. `adopt` has lifted the covers of other sources whose rules are
+   * gone.
+   */
   #mayHold(cover: Cover, path: string): boolean {
     const { current, beforeAll } = this.#gitignores;
     return cover.source !== 'gitignore' || this.#holds(cover, path, current) || this.#holds(cover, path, beforeAll);
@@ -346,14 +366,14 @@ export class PrivateFiles {
     return this.#rules.gitignoreRuleAt(originOf(cover, path), cover.isDirectory, lookup) !== null;
   }
 
-  /** An ignored entry in a bundle has no row. */
+  /** Reports whether the entry exists on the disk. An ignored entry in a bundle has no row. */
   #isOnDisk({ path, local }: Row): boolean {
     if (local) return true;
     try {
       const isInBundle = ancestorsOf(path, this.#space.trees).some((above) => above.local?.kind === 'bundle');
       return isInBundle && this.#stat(path) !== null;
     } catch {
-      // The status asks too, also while the folder is missing.
+      // The status calls this too, even while the folder is missing.
       return false;
     }
   }
@@ -379,7 +399,7 @@ export class PrivateFiles {
     return names && new Set(names.map((name) => name.normalize()));
   }
 
-  /** @returns false if the directory cannot be read. */
+  /** Visits each entry of a directory. @returns false if the directory cannot be read. */
   #forEachEntry(directory: string, visit: (path: string, isDirectory: boolean) => void): boolean {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(directory);
@@ -391,7 +411,7 @@ export class PrivateFiles {
   }
 }
 
-/** Whether the group has, or has had, the local entry's content at its path. */
+/** Reports whether the group has, or has had, the local entry's content at its path. */
 function isInGroup({ base, local, remote }: Row): boolean {
   return local !== null && (isSame(local, remote) || isSame(local, base?.local));
 }

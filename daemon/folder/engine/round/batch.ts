@@ -32,10 +32,14 @@ import type { Parts } from './parts.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;
-/** For an entry that the group has. These marks would otherwise pass to the next entry at its path. */
+/**
+ * Clears the marks of a possibly lost entry once the group has it. They would otherwise pass to the next entry at its
+ * path.
+ */
 const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
 
 /**
+ * Reconciles one batch of rows, and commits their steps.
  * @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones.
  * @returns the published paths that only wait for the feed's echo.
  */
@@ -126,7 +130,10 @@ class Batch {
     space.inUse.reset();
   }
 
-  /** During a full scan, a row waits for the next step to read its directories, or else for the scan's end. */
+  /**
+   * Defers a row if necessary, and reports whether it did. During a full scan, a row waits for the next step to read
+   * its directories, or else for the scan's end.
+   */
   #awaitsScan(row: Row): boolean {
     const { fullScan, trees } = this.#parts.space;
     // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its turn comes.
@@ -144,7 +151,10 @@ class Batch {
     return true;
   }
 
-  /** @param isAllowed it stops before the first step for which this is false. */
+  /**
+   * Reconciles a row and applies its steps until it rests or waits.
+   * @param isAllowed it stops before the first step for which this is false.
+   */
   #reconcile(path: string, isAllowed?: (step: Step) => boolean): void {
     const { space, fetcher } = this.#parts;
     if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
@@ -163,7 +173,7 @@ class Batch {
     this.#hasStalePart ||= space.stale.size > staleCount && space.trees.get(path).marks.pendingPart !== undefined;
   }
 
-  /** @returns whether the row is to be reconciled again at once. */
+  /** Applies or queues one step. @returns whether the row is to be reconciled again at once. */
   #apply(row: Row, step: Step): boolean {
     const { space, executor } = this.#parts;
     const { trees } = space;
@@ -257,7 +267,10 @@ class Batch {
     }
   }
 
-  /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */
+  /**
+   * Defers a new entry until the .gitignore files above it are fetched and read, and reports whether it did.
+   * @throws StaleScan
+   */
   #awaitsRules({ path, local, problem }: Row): boolean {
     const { space, scanner } = this.#parts;
     for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
@@ -271,7 +284,11 @@ class Batch {
     return true;
   }
 
-  /** @returns the row without a mark that has ended. @throws MtError while its database has unpublished changes; StaleScan */
+  /**
+   * Checks whether a synced file is in use.
+   * @returns the row, without `replacedWhileOpen` once the editor has closed the file.
+   * @throws MtError while its database has unpublished changes; StaleScan
+   */
   #checkUse(row: Row): Row {
     const { space, preconditions } = this.#parts;
     const obstacle = space.isActive && space.inUse.obstacleToRest(row);
@@ -299,7 +316,10 @@ class Batch {
     if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
   }
 
-  /** The base is unconfirmed, so that a file that is deleted while it is ignored is fetched again. */
+  /**
+   * Records a row as ignored. The base is unconfirmed, so that a file that is deleted while it is ignored is fetched
+   * again.
+   */
   #ignore(row: Row, rule: string): void {
     const { space, scanner } = this.#parts;
     const base = row.base && (row.local || row.remote) ? unconfirmed(row.base) : null;
@@ -329,7 +349,7 @@ function isEcho(step: Step): boolean {
   return step.op === 'record' || (step.op === 'rest' && step.state === 'synced');
 }
 
-/** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */
+/** Returns the step of an inactive folder: it reports which of its files are unchanged, and nothing else. */
 function onlySeed({ base, local }: Row): Step {
   return rest(base && isSame(base.local, local) ? 'synced' : 'unselected');
 }

@@ -86,7 +86,7 @@ export async function readFeed(space: Workspace): Promise<void> {
   }
 }
 
-/** Another log may have given the same revision to another purge. */
+/** Records the group's latest purge. Another log may have given the same revision to another purge. */
 function notePurge({ db: { progress }, trees, clock }: Workspace, revision: number, isOtherLog: boolean): void {
   if (revision === progress.purged && progress.purgeSeenAtMs !== undefined && !isOtherLog) return;
   progress.purgeSeenAtMs = Math.floor(clock.wallMs());
@@ -107,14 +107,20 @@ function adoptSettings({ db: { progress } }: Workspace, settings: GroupSettings)
   progress.settings = settings;
 }
 
-/** A whole move is of use only to a folder that may rename the directory in this round. */
+/**
+ * Reports whether to request a directory's move as one change. That helps only a folder that may rename the directory
+ * in this round.
+ */
 function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): boolean {
   const { isRemoteExact, cursor, revision, intent, firstScan } = db.progress;
   if (!isRemoteExact || !cursor || revision === 0 || intent || firstScan) return false;
   return record.isActive && record.mode === 'two-way' && !record.isPaused && !fullScan.isRunning && !isDetached;
 }
 
-/** @returns false if the rows below the old path may not all belong to the group's move. */
+/**
+ * Applies a whole directory's move to the remote tree.
+ * @returns false if the rows below the old path may not all belong to the group's move.
+ */
 function takeMove(space: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
   const { trees } = space;
   const { state, local, remote } = trees.get(move.from);
@@ -148,7 +154,7 @@ function remoteOf(change: Change): Remote | null {
   return change.fallback_to ? { ...remote, fallbackTo: change.fallback_to } : remote;
 }
 
-/** Before the feed tells everything below this directory again. The base stays trusted. */
+/** Clears the remote entries below a directory, before the feed delivers them again. The base stays trusted. */
 async function forgetRemote(space: Workspace, directory: string): Promise<void> {
   delete space.db.progress.isRemoteExact;
   for (const row of space.trees.below(directory)) {
@@ -158,8 +164,9 @@ async function forgetRemote(space: Workspace, directory: string): Promise<void> 
 }
 
 /**
- * The group may have lost files that nobody deleted: the trackers went back to a backup, or the user left and took the only copies along.
- * No file is deleted here until the trackers have been asked about it.
+ * Marks the local entries as unverified, and clears the remote tree. The group may have lost files that nobody deleted:
+ * the trackers went back to a backup, or the user left and took the only copies along. No file is deleted here until
+ * the trackers have been queried about it.
  * @param isOtherLog revisions of the base mean nothing any more, so no deletion is published either.
  */
 async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
@@ -203,14 +210,20 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   space.contents.claimAll();
 }
 
-/** A directory that is known to be left over, as from a removed bundle. The trackers never had it, and would call it new. */
+/**
+ * Reports whether the row is a directory that is known to be left over, as from a removed bundle. The trackers never
+ * had it, and would call it new.
+ */
 function isRemainder({ base, local, remote, marks }: Row): boolean {
   if (local?.kind !== 'directory' || !isSame(local, base?.local) || remote || marks.lost || marks.unpacked)
     return false;
   return base!.remote.id === 0 && base!.remote.began < 0;
 }
 
-/** @param listedAtMs when the remote tree was last complete. */
+/**
+ * Returns the remote entries that a crashed run may have installed, for the mark `formerIncoming`.
+ * @param listedAtMs when the remote tree was last complete.
+ */
 function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode): Marks['formerIncoming'] {
   const { formerIncoming = [], incoming = [] } = row.marks;
   const entries = [
@@ -221,7 +234,7 @@ function formerIncomingOf(row: Row, listedAtMs: number | undefined, mode: Mode):
   return entries.length > 0 ? entries : undefined;
 }
 
-/** Has every content declared again for which the trackers count this daemon. @throws MtError */
+/** Claims every content again for which the trackers count this daemon. @throws MtError */
 export async function claimCounted({ db, trackers, contents }: Workspace): Promise<void> {
   for await (const page of trackers.listVersions())
     for (const { hash, isCounted } of page) if (isCounted) contents.claim(hash);

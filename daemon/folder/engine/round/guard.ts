@@ -36,12 +36,15 @@ export class Guard {
   readonly #additions: RecentAdditions;
   readonly #weight: number;
   readonly #isPublished = (hash: string): boolean => this.#space.contents.isClaimed(hash);
-  /** null: the disk or the policy has changed since the last review. Publishing only moves files from `pending` to `published`. */
+  /**
+   * The verdict of the last review. null: the disk or the policy has changed since the last review. Publishing only
+   * moves files from `pending` to `published`.
+   */
   #verdict: Exclude<Verdict, 'hold'> | null = null;
   #addedCount = 0;
   /** By path, the steps of the next commit that destroy a file: whether each is a deletion. */
   #queued = new Map<string, boolean>();
-  /** The files in the bundles that those steps end. */
+  /** The files in the bundles that those steps remove. */
   #bundledCount = 0;
 
   constructor(space: Workspace) {
@@ -60,7 +63,7 @@ export class Guard {
     return this.#space.db.progress.heldAtMs !== undefined;
   }
 
-  /** A reader's changes are never published, so they can be undone without a hold. */
+  /** Whether `undo` is allowed. A reader's changes are never published, so they can be undone without a hold. */
   get isUndoable(): boolean {
     const { db, record } = this.#space;
     return this.isHolding || (db.progress.settings?.reader === true && record.mode === 'two-way');
@@ -77,7 +80,7 @@ export class Guard {
     this.#verdict = null;
   }
 
-  /** Runs before each batch. */
+  /** Counts the pending changes, and starts a hold if too many are destructive. Runs before each batch. */
   async review(): Promise<void> {
     this.#queued.clear();
     this.#bundledCount = 0;
@@ -93,17 +96,17 @@ export class Guard {
     else this.#verdict = verdict;
   }
 
-  /** The state in which a row rests instead of publishing this step; null if it may be published. */
+  /** Returns the state in which a row rests instead of publishing this step; null if it may be published. */
   blocks({ op }: Step): RowState | null {
     if (!this.isHolding && !(this.#verdict === 'wait' && this.#isActive())) return null;
-    // The source of a move then keeps waiting for it, and does not pass for a deletion.
+    // The source of a move then keeps waiting for it, and is not mistaken for a deletion.
     if (op === 'move') return 'moving';
     // A file that was put back has a new mtime, which is no reason to keep holding.
     if (!this.isHolding || op === 'touch') return 'waiting';
     return 'held';
   }
 
-  /** The step is in the next commit. */
+  /** Counts a step that is queued for the next commit. */
   onPublishing(row: Row, step: Step): void {
     if (!this.#isActive()) return;
     if (step.op === 'put' && !row.remote) this.#addedCount++;
@@ -118,7 +121,10 @@ export class Guard {
       this.#queued.set(row.path, !hasContent(row.local));
   }
 
-  /** Judges the steps that the next commit really contains, whatever the review has foreseen. @returns false if it holds them. */
+  /**
+   * Checks the steps that the next commit really contains, whatever the review has foreseen.
+   * @returns false if it holds them.
+   */
   admitsCommit(): boolean {
     const { clock, db, trees } = this.#space;
     const queued = this.#queued;
@@ -144,11 +150,14 @@ export class Guard {
     const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#space.trees.has(state);
     if (!this.isHolding || UNPUBLISHED.some(isLeft)) return;
     this.#release();
-    // Removals that wait for a problem would start the same hold again. Their commit is still judged.
+    // Removals that wait for a problem would start the same hold again. Their commit is still checked.
     this.#verdict = 'publish';
   }
 
-  /** Turning it off publishes what is held. This and the following two are called within a transaction. */
+  /**
+   * Turns the guard on or off. Turning it off publishes the held changes. Call this, `confirm` and `undo` within a
+   * transaction.
+   */
   turn(isOn: boolean): void {
     this.#space.db.progress.isGuarded = isOn;
     if (!isOn) this.#recent.clear();
@@ -169,8 +178,9 @@ export class Guard {
   }
 
   /**
-   * Gives up every unpublished change, also one that a reader may not publish. The hold stays while files are unsettled, because whatever
-   * changes them may still be running. @returns the files that move to the archive, the latest edit first.
+   * Reverts every unpublished change, also one that a reader may not publish. The hold stays while files are unsettled,
+   * because whatever changes them may still be running.
+   * @returns the files that move to the archive, the latest edit first.
    */
   async undo(): Promise<string[]> {
     const space = this.#space;
@@ -195,7 +205,10 @@ export class Guard {
     return archived.sort((a, b) => writtenAt(b) - writtenAt(a)).map(({ path }) => path);
   }
 
-  /** A bundle counts by its files. Those of a directory that is to be unpacked have rows, which look like additions. */
+  /**
+   * Counts the unpublished changes. A bundle counts by its files. Those of a directory that is to be unpacked have
+   * rows, which look like additions.
+   */
   #countUnpublished(): Pick<Hold, 'deleted' | 'overwritten' | 'added'> {
     const { trees } = this.#space;
     const counts = trees.countUnpublished();
@@ -240,7 +253,10 @@ export class Guard {
     return verdictOf(tally);
   }
 
-  /** @returns how each deletion in turn counts, after the added files have made up for theirs. One that is not hashed yet may be a copy. */
+  /**
+   * Returns a function that classifies each deletion in turn, after added files have offset deletions of the same
+   * content. An added file that is not hashed yet may be a copy.
+   */
   async #readOffsets(): Promise<(deleted: Row) => 'pending' | 'unsettled' | null> {
     const { trees } = this.#space;
     const balance = new Map<string, number>();

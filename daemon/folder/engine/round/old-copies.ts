@@ -1,5 +1,5 @@
-// Asks the trackers whether unverified local entries are old copies, and gives each the base that follows from the answer. Entries are
-// unverified in a safe first sync, after a rejoin and after a restore of the trackers.
+// Queries the trackers whether unverified local entries are old copies, and gives each the base that follows from the
+// response. Entries are unverified in a safe first sync, after a rejoin and after a restore of the trackers.
 
 import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
 import {
@@ -28,7 +28,7 @@ interface Question {
   readonly began?: number;
 }
 
-/** @throws MtError, before any row has changed. */
+/** Resolves the `unverified` marks of these rows. @throws MtError, before any row has changed. */
 export async function askAboutCopies({ space, bundles, guard }: Parts, asked: readonly Row[]): Promise<void> {
   const { trees, trackers, policy, db } = space;
   const questions = asked.map((row) => questionOf(space, row));
@@ -64,7 +64,7 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     const isNew = !base && !row.remote && row.local?.kind === 'file';
     trees.update(path, { base, marks: { ...marks, queried: isNew ? row.local!.content : undefined }, state: 'dirty' });
   }
-  // After the answers for the files below it, which would drop their new bases.
+  // After the results for the files below it, which would drop their new bases.
   for (const row of asked.map(({ path }) => trees.get(path)).filter(isUnpackedOnBoth)) {
     noteIfReplaced(space, row);
     bundles.unpackBase(row, mayBeUnpacked(row.path));
@@ -90,7 +90,10 @@ function questionOf({ db }: Workspace, row: Row): Question {
   };
 }
 
-/** The trackers know a file that was deleted from an unhashed bundle only by that bundle's hash. */
+/**
+ * Repeats the query for former parts of a bundle. The trackers know a file that was deleted from an unhashed bundle
+ * only by that bundle's hash.
+ */
 async function askAboutMembers(
   { contents, trackers }: Workspace,
   asked: readonly Row[],
@@ -107,7 +110,10 @@ async function askAboutMembers(
   for (const [at, { index }] of members.entries()) past[index] = answers[at]!;
 }
 
-/** For each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have seen one within it. */
+/**
+ * Returns, for each `listedAtMs`, the present log's last revision before that millisecond. This folder may not have
+ * seen one within it.
+ */
 async function revisionsWhenListed(
   { trackers }: Workspace,
   asked: readonly Row[],
@@ -120,7 +126,10 @@ async function revisionsWhenListed(
   return revisions;
 }
 
-/** For a watch, a file without a base is an old copy only if it was purged. */
+/**
+ * Clears `past` for the files that were not purged. For a watch, a file without a base is an old copy only if it was
+ * purged.
+ */
 async function keepOnlyPurged(
   { trees, trackers }: Workspace,
   questions: readonly Question[],
@@ -133,7 +142,10 @@ async function keepOnlyPurged(
   for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
 }
 
-/** Whether the group has another entry in place of an unchanged part of a bundle. The trackers never had that part by itself. */
+/**
+ * Reports whether the group has another entry in place of an unchanged part of a bundle. The trackers never had that
+ * part by itself.
+ */
 function isReplacedMember({ base, local, remote }: Row): boolean {
   return base?.remote.began === BUNDLED && remote !== null && isSame(local, base.local);
 }

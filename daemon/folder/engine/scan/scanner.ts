@@ -48,7 +48,7 @@ export class Scanner {
   readonly #space: Workspace;
   readonly #bundles: Bundles;
   readonly #parts: ObserverParts;
-  /** By path: whether everything below it is to be scanned too. */
+  /** The requests, by path: whether everything below it is to be scanned too. */
   #requests = new Map<string, boolean>();
   /** The directories that the current scan has listed to find single names. */
   readonly #listings = new Map<string, Map<string, string>>();
@@ -86,7 +86,7 @@ export class Scanner {
     return Math.min(bursts.dueMs, debounce.nextDueMs, this.hasRequests ? Number.POSITIVE_INFINITY : debounce.loneDueMs);
   }
 
-  /** @param path '' for the whole folder. */
+  /** Requests a scan of a path. @param path '' for the whole folder. */
   request(path: string, isDeep = false): void {
     this.#isUrgent = true;
     this.#add(path, isDeep);
@@ -96,7 +96,7 @@ export class Scanner {
     this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
   }
 
-  /** A watcher's event. */
+  /** Queues a scan for a watcher's event. */
   notify(diskPath: string, isDeep: boolean): void {
     const path = diskPath.normalize();
     const { clock, flushes, signal, trees } = this.#space;
@@ -107,7 +107,10 @@ export class Scanner {
     if (path !== diskPath) this.#add(join(parentOf(path), lastName(diskPath)), false);
   }
 
-  /** @param extent how much of a full scan it does. The caller ends that scan once nothing is unread. */
+  /**
+   * Scans the requested and due paths.
+   * @param extent how much of a full scan it does. The caller ends that scan once nothing is unread.
+   */
   async scan(extent: 'none' | 'step' | 'all'): Promise<void> {
     const { fullScan, clock, trees } = this.#space;
     for (const path of this.debounce.due()) this.request(path);
@@ -152,7 +155,10 @@ export class Scanner {
     fullScan.costMs += clock.monotonicMs() - beganMs;
   }
 
-  /** After a start, an edit in a directory that the scan has not reached would have no event, and so would wait for the scan's end. */
+  /**
+   * Watches all known directories after a start. Otherwise an edit in a directory that the scan has not reached would
+   * have no event, and so would wait for the scan's end.
+   */
   async #watchKnown(): Promise<void> {
     const space = this.#space;
     for (const path of space.disk.events === 'exact' ? space.trees.directories() : []) {
@@ -176,13 +182,13 @@ export class Scanner {
       disk.watch('');
       return fullScan.add(await this.#scanEntries('', disk.list('')));
     }
-    // It may have gone since it was found. If it returns, all of it is scanned like a new directory.
+    // The directory may have gone since it was found. If it returns, all of it is scanned like a new directory.
     const isThere = [...ancestorsOf(path, trees), trees.get(path)].every(({ local }) => local?.kind === 'directory');
     if (isThere) fullScan.add(await this.#readDirectory(path));
     if (fullScan.isOfNewFolder && trees.get(path).state === 'unsettled') trees.setState(path, 'dirty');
   }
 
-  /** Before any other path, which their rules may cover. */
+  /** Reads the changed .gitignore files before any other path, which their rules may cover. */
   #readGitignores(): void {
     const { exclusions, trees } = this.#space;
     for (const path of [...exclusions.gitignores.due(), ...this.#requests.keys()]) {
@@ -220,7 +226,7 @@ export class Scanner {
     if (this.#visit(row, spelling, isDeep)) await this.#scanDirectory(path);
   }
 
-  /** The name on the disk that stands for `name`, if the directory may have one. */
+  /** Returns the name on the disk that stands for `name`, if the directory may have one. */
   #spellingOf(parent: string, name: string): string | undefined {
     const { disk } = this.#space;
     const directory = this.#space.diskPath(parent);
@@ -234,7 +240,7 @@ export class Scanner {
     for (const directory of await this.#readDirectory(path)) await this.#scanDirectory(directory);
   }
 
-  /** @returns its subdirectories, as does `#scanEntries`. */
+  /** Watches a directory and scans its entries. @returns its subdirectories, as does `#scanEntries`. */
   async #readDirectory(path: string): Promise<string[]> {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(path);
@@ -278,7 +284,10 @@ export class Scanner {
     return directories;
   }
 
-  /** All that `#visit` does for a plain file that has its stored stamp. @returns false if the path needs a full visit. */
+  /**
+   * The fast path of `#visit`: handles a plain file that has its stored stamp.
+   * @returns false if the path needs a full visit.
+   */
   #visitIfUnchanged(path: string, diskPath: string, stamp: string): boolean {
     const space = this.#space;
     const stat = orNull(() => space.disk.stat(diskPath));
@@ -309,7 +318,10 @@ export class Scanner {
     return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
   }
 
-  /** The local entries below a renamed directory move before it is read, so that only those that have changed are written. */
+  /**
+   * Moves the local entries below a renamed directory before it is read, so that only those that have changed are
+   * written.
+   */
   #followRename(row: Row, found: Local): void {
     const space = this.#space;
     const source = formerRowOf(space, row, found);
@@ -331,7 +343,10 @@ export class Scanner {
     }
   }
 
-  /** A split move takes a plain directory's local entry away at once. The irregular rows below it keep theirs until its path is scanned. */
+  /**
+   * Clears the local entries left below a moved directory. A split move takes a plain directory's local entry away at
+   * once. The irregular rows below it keep theirs until its path is scanned.
+   */
   #forgetOrphans(directory: string): void {
     const { trees } = this.#space;
     for (const { path, local } of trees.irregularBelow(directory))
@@ -348,7 +363,7 @@ export class Scanner {
     this.#space.exclusions.onReplacing(row, local);
     if (!local) keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
-    // A removal may wait for this refused name (strays.ts), and no event may have told where it is now.
+    // A removal may wait for this refused name (strays.ts), and no event may have reported where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;
     if (isStrayGone && !this.isFullScanPending && this.#mayRemoveSoon()) this.request('', true);
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
@@ -380,14 +395,17 @@ export class Scanner {
     trees.update(row.path, { base, local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
   }
 
-  /** Birth times advance in ticks of some milliseconds, so the directories of one copy or download share theirs. */
+  /**
+   * Returns the mark `bornTogether` for a directory with the base's birth time but another inode. Birth times advance
+   * in ticks of some milliseconds, so the directories of one copy or download share theirs.
+   */
   #isBornTogether(base: Row['base'], local: Local): true | undefined {
     const { db, disk } = this.#space;
     if (local.kind !== 'directory' || base?.local.ctime !== local.ctime || local.ctime === NO_BIRTH) return undefined;
     return (base.local.inode !== local.inode && !db.progress.staleIdentities && !disk.mayRenumber) || undefined;
   }
 
-  /** Whether a removal is blocked, due, or being debounced. */
+  /** Reports whether a removal is blocked, due, or being debounced. */
   #mayRemoveSoon(): boolean {
     const { trees } = this.#space;
     if (trees.hasBlockedChange() || trees.has('removing')) return true;
@@ -395,8 +413,9 @@ export class Scanner {
   }
 
   /**
-   * A directory that another one has replaced is debounced like a missing one: a program that rebuilds it may be about to delete the renamed
-   * original. That covers the entries below it.
+   * Reports whether the entry's disappearance must be debounced. A directory that another one has replaced is debounced
+   * like a missing one: a program that rebuilds it may be about to delete the renamed original. That covers the entries
+   * below it.
    */
   #isVanishing({ path, base, local: before, marks }: Row, local: Local | null): boolean {
     // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
@@ -409,8 +428,9 @@ export class Scanner {
   }
 
   /**
-   * A run that crashed may have made an entry, or its directory, a conflict copy. Without the original's marks, a keeper would not give a lost
-   * one back, and a link could show it.
+   * Returns the marks that a conflict copy inherits from its original. A run that crashed may have made an entry, or
+   * its directory, a conflict copy. Without the original's marks, a keeper would not republish a lost entry, and a link
+   * could show it.
    */
   #marksOfConflictCopy({ path, base, local }: Row, found: Local): Marks | undefined {
     const { policy, trees, exclusions } = this.#space;
@@ -425,13 +445,19 @@ export class Scanner {
     return undefined;
   }
 
-  /** An ignored directory is read only for the entries that have a base, or that the group has lost. */
+  /**
+   * Reports whether the entry's parent is ignored. An ignored directory is read only for the entries that have a base,
+   * or that the group has lost.
+   */
   #isInIgnored({ path }: Row): boolean {
     const parent = parentOf(path);
     return parent !== '' && this.#space.policy.ignoredBy(parent, true) !== null;
   }
 
-  /** What the user creates or edits in a place that is not selected stays there. A first scan finds only what is older than the selection. */
+  /**
+   * Returns the mark `deselected` for a scanned entry. What the user creates or edits in a place that is not selected
+   * stays there. A first scan finds only what is older than the selection.
+   */
   #deselected({ path, base, local: before, marks }: Row, local: Local): Marks['deselected'] {
     const { policy, db } = this.#space;
     if (policy.mode !== 'two-way' || policy.isSelected(path)) return undefined;
@@ -444,7 +470,10 @@ export class Scanner {
     return isChange && !isOlder ? 'stays' : undefined;
   }
 
-  /** Whether the entry may be an old copy: a safe first sync has found it, or it is in an ignored directory or in a bundle that a crashed run installed. */
+  /**
+   * Reports whether the entry may be an old copy: a safe first sync has found it, or it is in an ignored directory or
+   * in a bundle that a crashed run installed.
+   */
   #mayBeOld(row: Row): boolean {
     const { db, trees } = this.#space;
     if (db.progress.firstScan !== null || (row.local?.kind === 'ignored' && !row.marks.placed)) return true;
@@ -456,7 +485,10 @@ export class Scanner {
     return marks.staged !== undefined && (marks.staged.inode === local?.inode || Boolean(db.progress.staleIdentities));
   }
 
-  /** The path is no directory now. While it is unsettled or unreadable, its descendants keep their last known state. */
+  /**
+   * Updates the watches and descendants of a path that is no longer a directory. While it is unsettled or unreadable,
+   * its descendants keep their last known state.
+   */
   #leaveDirectory(row: Row, local: Local | null): void {
     const { trees, disk } = this.#space;
     const was = row.local?.kind;
@@ -466,7 +498,7 @@ export class Scanner {
     if (trees.hasChildren(row.path)) this.#forgetBelow(row.path, local);
   }
 
-  /** The disk has nothing below this path. @param local what it has at the path. */
+  /** Clears the local entries below a path. @param local what the disk has at the path itself. */
   #forgetBelow(path: string, local: Local | null): void {
     const { trees, disk } = this.#space;
     const below = [...(trees.splitOf(path, 'local') ? trees.irregularBelow(path) : trees.below(path))].reverse();
@@ -474,7 +506,7 @@ export class Scanner {
       if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);
       this.#space.exclusions.onReplacing(child, null);
-      // Only its mark tells an entry that the group has lost from one that the user of a keeper has made.
+      // Only its mark distinguishes an entry that the group has lost from one that the user of a keeper has made.
       if (local?.kind === 'ignored' && !child.base && mayBeLostCopy(child)) {
         trees.update(child.path, { local, state: 'dirty' });
         continue;

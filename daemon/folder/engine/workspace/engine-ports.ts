@@ -1,4 +1,4 @@
-// Everything that one folder's engine is given. service/folder.ts supplies the real parts, and the simulator its own.
+// The dependencies of one folder's engine. service/folder.ts supplies the real parts, and the simulator its own.
 
 import type { Logger } from 'pino';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
@@ -18,7 +18,7 @@ import type { MoveSource, StoppedFile } from '../../rules/settings.ts';
 /** The daemon's single shares, which a folder takes over if they are stored inside it. */
 export interface SingleShares {
   readonly shares: Shares;
-  /** Files whose share a user ended in release 0.2.0. */
+  /** Returns the files that a user stopped sharing in release 0.2.0. */
   stopped(): readonly StoppedFile[];
   forgetStopped(): void;
 }
@@ -31,7 +31,7 @@ export interface MovePorts {
 }
 
 export interface EnginePorts {
-  /** The path of its SQLite file, or an open database. */
+  /** The path of the folder's SQLite file, or an open database. */
   readonly database: string | Sqlite;
   readonly disk: Disk;
   readonly clock: Clock;
@@ -40,20 +40,20 @@ export interface EnginePorts {
   readonly proof: ProofPorts;
   readonly log: Pick<Logger, 'warn' | 'error'>;
   readonly computerName: string;
-  /** A random positive integer below 2^20. */
+  /** Returns a random positive integer below 2^20. */
   newToken(): number;
-  /** Whether another folder or a single share of this daemon has a content of the group. */
+  /** Reports whether another folder or a single share of this daemon has a content of the group. */
   isHeldElsewhere(hash: string): boolean;
-  /** The attributes of a single share with that content. */
+  /** Returns the attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
   readonly singles?: SingleShares;
   readonly move?: MovePorts;
-  /** One for all folders of a daemon. Only those of the store use it. */
+  /** Coordinates disk space among a daemon's folders. Only the store's folders use it. */
   readonly sharedDisk?: SharedDisk;
   /** The group's settings, for a new folder until it has read them itself. */
   readonly firstGroup?: GroupSettings | undefined;
   /** The simulator's folders are small, so the guard counts each of their files this many times. */
   readonly guardWeight?: number;
-  /** For the same reason, a step of a full scan may end after fewer entries. */
+  /** Overrides the entries in one step of a full scan, for the simulator's small folders. */
   readonly scanStepEntries?: number | undefined;
 }

@@ -1,4 +1,4 @@
-// The state that the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
+// The state that the parts of one folder's engine share: the tables, the disk, the clock and the current policy.
 
 import type { MtError } from '../../../../codec/errors.ts';
 import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
@@ -35,7 +35,7 @@ export class Workspace {
   readonly trackers: FolderTrackers;
   /** Aborts when the folder closes. */
   readonly signal: AbortSignal;
-  /** Asks for another round: background work has finished. */
+  /** Requests another round, after background work has finished. */
   readonly wake: () => void;
   readonly contents: Contents;
   readonly trees: Trees;
@@ -67,7 +67,7 @@ export class Workspace {
   isDetached = false;
   /** Paths whose step has failed its precondition since the engine was last at rest. */
   readonly stale = new Set<string>();
-  /** As they were given, and with the selection of the progress. */
+  /** `#given` has the caller's settings, and `#settings` the same with the selection from `Progress`. */
   #given: FolderSettings;
   #settings: FolderSettings;
 
@@ -126,14 +126,14 @@ export class Workspace {
     return this.record.mode !== 'send';
   }
 
-  /** Without the group's settings, the rules are those of release 0.2.0. */
+  /** Returns the ignore rules in force. Without the group's settings, the rules are those of release 0.2.0. */
   rules(group = this.db.progress.settings ?? this.ports.firstGroup): Rules {
     return this.exclusions.over(
       rulesOf(this.settings, group ?? { team: false, rules: [] }, this.db.progress.keptRules),
     );
   }
 
-  /** A path of the trees as the disk spells it. */
+  /** Returns a path of the trees as the disk spells it. */
   diskPath(path: string): string {
     if (isAscii(path)) return path;
     return join(this.diskPath(parentOf(path)), this.trees.get(path).marks.spelling ?? lastName(path));
@@ -143,7 +143,10 @@ export class Workspace {
     return { userId, date: localDate(this.clock.wallMs()) };
   }
 
-  /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */
+  /**
+   * Schedules a flush of the entry at this disk path, or of its absence, so that it is durable before the next
+   * checkpoint stores a base that relies on it.
+   */
   relyOn(diskPath: string, isFileContent = false): void {
     this.flushes.add(diskPath, isFileContent);
   }
@@ -162,7 +165,8 @@ export class Workspace {
   async #flushDisk(): Promise<void> {
     const { db, trees } = this;
     await this.flushes.run().catch((error: unknown) => {
-      // What a failed round has left stays owed. It must not fail the command that names the directory's new place.
+      // The flushes of a failed round stay pending. They must not fail the command that names the directory's new
+      // place.
       if (!(error instanceof RootChanged) || this.failure === null || trees.isBaseChanged) throw error;
     });
     if (trees.isBaseChanged && this.hasMarker && db.progress.generation > 0) {

@@ -1,5 +1,5 @@
-// The reading side of one download connection. It reports received bytes to the link's owner, and pauses the socket for
-// lack of memory or for the rate limit.
+// The reading side of one socket of a download connection. It reports received bytes to the connection's owner, and
+// pauses the socket for lack of memory or for the rate limit.
 //
 // The callback for a TLS record only counts bytes, since it runs 65,000 times for each GiB.
 import type { OnReadOpts, Socket } from 'node:net';
@@ -11,8 +11,8 @@ import { FrameReader, readByCopying } from './frame-reader.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
- * Each TLS record (at most 16 KiB) is one callback, which only counts its bytes. They are reported at the end of a block, or after this
- * long on a slow link.
+ * Received bytes are reported at the end of a block, or after this long on a slow path. The callback for each TLS
+ * record (at most 16 KiB) only counts them.
  */
 const CONTENT_TOLD_MS = 20;
 
@@ -23,14 +23,14 @@ const CONTENT_TOLD_MS = 20;
 export const SHARED_ONREAD_NODE_MAX = '24.24.0';
 const CAN_READ_DIRECTLY = !isNewerVersion(process.versions.node, SHARED_ONREAD_NODE_MAX);
 
-/** No buffer for incoming content, or no tokens left in the download limit. */
+/** Why a socket is paused: no buffer for incoming content, or no tokens left in the download limit. */
 export type PauseReason = 'memory' | 'limit';
 
 export interface LinkReaderHandlers {
-  /** Handles frames during the handshake, before there is a link. */
+  /** Returns the payload limit during the handshake, before the connection is established. */
   payloadMax(type: string): number | undefined;
   onFrame(type: string, payload: Buffer): void;
-  /** The other side broke the protocol. */
+  /** Called when the peer violates the protocol. */
   onBroken(error: MtError): void;
 }
 
@@ -43,7 +43,7 @@ export class LinkReader {
   #socket: Socket | null = null;
   /** Why the socket is paused; empty while it reads. */
   readonly #pauses = new Set<PauseReason>();
-  /** Bytes not yet reported to the link's owner. */
+  /** Bytes not yet reported to the connection's owner. */
   #untoldBytes = 0;
   #timer: NodeJS.Timeout | null = null;
   /** The owner's `isContentLimited` at the last report or block header. */
@@ -55,7 +55,7 @@ export class LinkReader {
       payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
       onFrame: (type, payload) => (this.link ? this.link.onFrame(type, payload) : handlers.onFrame(type, payload)),
       onBlock: (header) => {
-        // A limit that was set while the link was idle applies to this frame already.
+        // A limit that was set while the connection was idle applies to this frame already.
         this.#isLimited = this.link?.owner?.isContentLimited === true;
         return (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null;
       },
@@ -95,7 +95,7 @@ export class LinkReader {
     return this.#pauses.size > 0;
   }
 
-  /** `count` bytes are in the reader's buffer. Returns whether the socket should continue reading. */
+  /** Processes `count` bytes in the reader's buffer. Returns whether the socket should continue reading. */
   #onRead(count: number): boolean {
     try {
       return this.isHeard && this.#onBytes(count);
@@ -116,7 +116,7 @@ export class LinkReader {
     this.#socket?.resume();
   }
 
-  /** See FrameReader. */
+  /** Supplies a deferred block buffer, and resumes reading. See FrameReader. */
   place(body: Buffer | null): void {
     try {
       this.#reader.place(body);
@@ -126,7 +126,7 @@ export class LinkReader {
     }
   }
 
-  /** See FrameReader. */
+  /** Discards the rest of the current block. See FrameReader. */
   drop(released: () => void): void {
     this.#reader.drop(released);
   }
@@ -161,7 +161,7 @@ export class LinkReader {
     link.owner?.onContent?.(link, bytes);
   }
 
-  /** A peer's error closes the link. Our own error crashes the process. */
+  /** Closes the connection for a peer's error. Rethrows our own error, which crashes the process. */
   #fail(error: unknown): void {
     if (!isMtError(error)) throw error;
     this.#handlers.onBroken(error);
