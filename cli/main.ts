@@ -2,10 +2,10 @@
 
 import { EXIT_OF } from '../codec/errors.ts';
 import { isOutOfSpace } from '../codec/system/base/errno.ts';
-import { runWords } from './run.ts';
+import { runCommandLine } from './run.ts';
 
 // For a caller that runs many commands with one loaded bundle, as the tests do.
-export { runWords };
+export { runCommandLine as runWords };
 
 const interrupt = new AbortController();
 process.once('SIGINT', () => interrupt.abort());
@@ -29,7 +29,7 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
-runWords(process.argv.slice(2), interrupt.signal).then((exit) => {
+runCommandLine(process.argv.slice(2), interrupt.signal).then((exit) => {
   process.exitCode = exit;
   if (endedBy) process.kill(process.pid, endedBy);
   // Output that a full pipe has not taken would keep the process alive after Ctrl-C.

@@ -6,7 +6,7 @@ import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { asSentence } from '../codec/text/sentence.ts';
 import { VERSION } from './client/version.ts';
-import { commandNamed, type Line, resolveLine } from './help/command-table.ts';
+import { commandNamed, type ResolvedLine, resolveLine } from './help/command-table.ts';
 import { oclifConfig } from './help/oclif-config.ts';
 import { unknownCommand } from './help/unknown-command.ts';
 import { usageError } from './help/usage-error.ts';
@@ -18,7 +18,7 @@ import { print } from './render/screen.ts';
 const HELP_FLAGS = ['--help', '-h'];
 
 /** Runs a command line. @returns the exit code, after everything was printed. */
-export async function runWords(words: readonly string[], signal: AbortSignal): Promise<number> {
+export async function runCommandLine(words: readonly string[], signal: AbortSignal): Promise<number> {
   try {
     return await dispatch(words, signal);
   } catch (error) {
@@ -60,15 +60,15 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
   }
 }
 
-async function withNearName(error: MtError, line: Line, socket: string): Promise<MtError> {
-  const [near, { withMeantId }, { daemonLists, daemonFolders, daemonNames }] = await Promise.all([
+async function withNearName(error: MtError, line: ResolvedLine, socket: string): Promise<MtError> {
+  const [near, { withIdSuggestion: withMeantId }, { daemonLists, daemonFolders, daemonNames }] = await Promise.all([
     import('./help/near-names.ts'),
     import('./help/meant-ids.ts'),
     import('./help/daemon-lists.ts'),
   ]);
   const withId = await withMeantId(error, line, daemonNames(socket));
   if (withId !== null) return withId;
-  return near.withNearName(
+  return near.withNameSuggestion(
     error,
     line,
     () => daemonLists(socket),

@@ -2,15 +2,15 @@
 
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
-import { newerData } from '../codec/causes/newer-data.ts';
-import type { TrackerAt } from '../codec/cluster/tracker-channel.ts';
+import { newerDataError } from '../codec/causes/newer-data.ts';
+import type { NumberedTracker } from '../codec/cluster/tracker-channel.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { orNull } from '../codec/or-null.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
-import { IS_SUPERVISED, tellSupervisor } from '../codec/service/supervised.ts';
+import { IS_SUPERVISED, reportToSupervisor } from '../codec/service/supervised.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { isForeground } from '../codec/system/process/processes.ts';
@@ -24,9 +24,9 @@ import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './pro
 import { lockDataDir } from './process/data-dir.ts';
 import { limitHeapGrowth } from './process/heap.ts';
 import { readLastStart, recordStart } from './process/last-start.ts';
-import { everywhere, foundOwnCluster, noteLocalAddress, whatNext } from './process/own-cluster.ts';
+import { wildcardAddress, foundOwnCluster, noteLocalAddress, nextStepsText } from './process/own-cluster.ts';
 import { beginRegistration, reportRegistrationChanges } from './process/registration.ts';
-import { asServer, StateReporter } from './process/supervised.ts';
+import { supervisedConfig, StateReporter } from './process/supervised.ts';
 import { extendTrackerInfo, readTrackerInfo } from './process/tracker-info-file.ts';
 import { startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/log/commands.ts';
@@ -38,7 +38,7 @@ async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<vo
   if (first === '--help' || first === '-h') return void process.stdout.write(helpText());
   if (first === '--version') return printVersion('mt-trackerd', VERSION);
   const subcommand = first !== undefined && Object.hasOwn(SUBCOMMANDS, first) ? SUBCOMMANDS[first]! : null;
-  if (subcommand) endWithReader();
+  if (subcommand) exitOnClosedPipe();
   if (subcommand && rest.some((word) => word === '--help' || word === '-h')) {
     process.stdout.write(subcommandHelp(first!));
   } else if (subcommand) await subcommand.run(rest, env);
@@ -46,7 +46,7 @@ async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<vo
 }
 
 /** Exits quietly when the pipe closes, as in `mt-trackerd events | head`. */
-function endWithReader(): void {
+function exitOnClosedPipe(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit();
     throw error;
@@ -72,7 +72,7 @@ async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
 async function runTracker(args: TrackerArguments): Promise<void> {
   if (args.isOwn) await foundOwnCluster(args);
   const info = readTrackerInfo(args.trackerInfoFile, args.trackerInfoShown);
-  const listen = args.listen ?? (args.isOwn ? await everywhere(info) : info.addresses[args.number - 1]);
+  const listen = args.listen ?? (args.isOwn ? await wildcardAddress(info) : info.addresses[args.number - 1]);
   if (!listen) {
     const count = info.addresses.length;
     throw new MtError(
@@ -92,13 +92,13 @@ async function runTracker(args: TrackerArguments): Promise<void> {
     log.warn('this tracker was removed from its cluster: it stops');
     stop();
   };
-  const onRoster = (roster: readonly TrackerAt[]) => {
+  const onRoster = (roster: readonly NumberedTracker[]) => {
     const outcome = extendTrackerInfo(args.trackerInfoFile, roster);
     if (outcome === true) log.info({ file: args.trackerInfoFile }, 'added trackers were appended to the tracker file');
     else if (outcome) log.warn(outcome);
   };
   const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
-  const server = IS_SUPERVISED ? asServer(listen) : null;
+  const server = IS_SUPERVISED ? supervisedConfig(listen) : null;
   const reporter = server && new StateReporter(() => supervisor.tracker?.engine?.state);
   let { registration } = args;
   const supervisor: Supervisor = new Supervisor({
@@ -147,11 +147,11 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const hasGroups = (tracker.engine?.state.groups.size ?? 0) > 0;
   const address = args.isOwn ? info.addresses[0]! : tracker.address;
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
-  if (args.isOwn) process.stdout.write(whatNext(args, info, hasGroups));
+  if (args.isOwn) process.stdout.write(nextStepsText(args, info, hasGroups));
   const former_url = tracker.engine?.state.gateway.url ?? null;
   reporter?.report();
-  tellSupervisor({ version: VERSION });
-  tellSupervisor({ ready: true, has_groups: hasGroups, cluster_id: tracker.clusterId!, former_url });
+  reportToSupervisor({ version: VERSION });
+  reportToSupervisor({ ready: true, has_groups: hasGroups, cluster_id: tracker.clusterId!, former_url });
   await notifySystemd(log, 'READY=1');
 }
 
@@ -192,7 +192,7 @@ function onQuitLine(stop: () => void): void {
 main(process.argv.slice(2), process.env).catch((problem: unknown) => {
   const error =
     problem instanceof UnknownCommandError
-      ? newerData('PROTOCOL_VERSION', `the tracker's data (${problem.message})`)
+      ? newerDataError('PROTOCOL_VERSION', `the tracker's data (${problem.message})`)
       : problem;
   exitWith(error, 'mt-trackerd', process.argv.includes('--json') ? process.stdout : null);
 });

@@ -3,7 +3,7 @@
 import { createMetrics, type Metrics } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
 import type { EngineStatus } from './node/replication/engine.ts';
-import { copyNumbers } from './state/queries/copy-queries.ts';
+import { copyMetrics } from './state/queries/copy-queries.ts';
 import type { Supervisor } from './supervisor.ts';
 import { VERSION } from './usage.ts';
 
@@ -65,7 +65,7 @@ function describeTracker({ gauge, gaugeBy, histogram }: Metrics, supervisor: Sup
   );
   const numbers = () => {
     const state = engine()?.state;
-    return state ? copyNumbers(state) : { files: null, keepers: null };
+    return state ? copyMetrics(state) : { files: null, keepers: null };
   };
   gaugeBy('copies', 'mt_tracker_files', 'Files by how many daemons have all of them', () => numbers().files);
   gaugeBy('link', 'mt_tracker_keepers', 'Daemons that keep the files of groups', () => numbers().keepers);

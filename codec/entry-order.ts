@@ -57,7 +57,7 @@ export function sortKeyOf({ path, kind, size, changed_at, editor }: Sortable, or
 }
 
 /** Splits a search into distinct words, in lower case and without accents. */
-export function wordsOf(text: string): string[] {
+export function searchTermsOf(text: string): string[] {
   return [...new Set(fold(text).split(/[\s/]+/))].filter((word) => word !== '').slice(0, WORDS_MAX);
 }
 
@@ -65,10 +65,10 @@ export function wordsOf(text: string): string[] {
  * Returns a query's path predicate. A search matches a path that contains every word, at least one of them in its last
  * component.
  */
-export function matcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): (path: string) => boolean {
+export function pathMatcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): (path: string) => boolean {
   if (scope === 'entry') return (path) => path === text;
   if (scope === 'directory') return (path) => isBelow(path, text) && parentOf(path).length === text.length;
-  const words = wordsOf(text);
+  const words = searchTermsOf(text);
   return (path) => {
     const start = path.lastIndexOf('/') + 1;
     return nameMatcherOf(words, path.slice(0, start))(path.slice(start));

@@ -48,7 +48,7 @@ export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
 
-export function lastName(path: string): string {
+export function leafName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 

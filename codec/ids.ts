@@ -73,10 +73,10 @@ export function rowsOfName(name: string): number {
 
 /** Returns the leading rows that fit a frame with a capacity of `rowsMax` rows. */
 export function rowsThatFit<R extends { readonly file_name: string }>(rows: readonly R[], rowsMax: number): R[] {
-  let room = rowsMax;
+  let remaining = rowsMax;
   const end = rows.findIndex(({ file_name }) => {
-    room -= rowsOfName(file_name);
-    return room < 0;
+    remaining -= rowsOfName(file_name);
+    return remaining < 0;
   });
   return rows.slice(0, end < 0 ? rows.length : end);
 }
@@ -142,7 +142,7 @@ export function requireId(kind: 'user' | 'group', text: string): Id {
  * Returns the error for a name that differs from an account's only in case. Phones capitalise the first letter, and
  * `Ann` beside `ann` would be a second account that looks like the first.
  */
-export function similarUserExists(typed: string, existing: string): MtError {
+export function similarUserError(typed: string, existing: string): MtError {
   return new MtError(
     'USER_EXISTS',
     `There is already an account "${existing}", which differs from "${typed}" only in capital letters`,

@@ -100,15 +100,15 @@ export const RPC_IN_FLIGHT_MAX = 1_024;
  * How many of one connection's requests run at once under fair scheduling (fair-calls.ts). The others wait, since each
  * ends in a burst of work.
  */
-export const RPC_AT_WORK_MAX = 32;
+export const RPC_RUNNING_MAX = 32;
 /** How many requests run at once over all connections. It bounds one burst of responses to about 20 ms. */
-export const CALLS_AT_WORK_ALL_MAX = 256;
+export const CALLS_RUNNING_TOTAL_MAX = 256;
 /** How long a call counts as running. A call that waits for a password hash, a quorum or an event costs nothing. */
-export const CALL_COUNTS_MS = 100;
+export const CALL_SLOT_MS_MAX = 100;
 /** The size from which a request counts as large. */
 export const LARGE_CALL_BYTES_MIN = 4 * KiB;
 /** The bytes of large requests that may run at once: about 20 ms of hashing, disk and network. */
-export const LARGE_CALLS_AT_WORK_BYTES_MAX = 768 * KiB;
+export const LARGE_CALLS_RUNNING_BYTES_MAX = 768 * KiB;
 /** The bytes of queued requests at which the reader pauses, for one connection and for all together. */
 export const RPC_WAITING_BYTES_MAX = 1 * MiB;
 export const RPC_WAITING_BYTES_ALL_MAX = 64 * MiB;
@@ -139,14 +139,14 @@ export const KEEP_ALIVE_LOST_MS = 15_000;
 export const HANDSHAKE_MS_MAX = 10_000;
 
 /** How long a removed or replaced version can be restored, if quotas allow. */
-export const RETIRED_MS = 30 * 24 * 60 * 60_000;
+export const VERSION_RETENTION_MS = 30 * 24 * 60 * 60_000;
 
 /** Items in one page of a listing between programs; listings as a whole have no cap. */
 export const PAGE_ITEMS_MAX = 1_000;
 /** The most files that a request or event names individually. Beyond it, it refers to the whole group. */
 export const FILES_LISTED_MAX = 100;
 /** How many of the files that exist only on this computer an overview names. */
-export const ONLY_HERE_NAMED = 10;
+export const ONLY_HERE_LISTED_MAX = 10;
 
 /**
  * The corrupt or missing shares that one heartbeat reports, so that it fits a frame. Peers discover the rest when they

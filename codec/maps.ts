@@ -16,6 +16,6 @@ export function getOrInsert<K, V>(
 /**
  * Returns the options of an LRUCache with at most this many entries. With `max`, it would allocate all slots at once.
  */
-export function upTo(entryCount: number): { maxSize: number; sizeCalculation: () => number } {
+export function lruLimit(entryCount: number): { maxSize: number; sizeCalculation: () => number } {
   return { maxSize: entryCount, sizeCalculation: () => 1 };
 }

@@ -1,5 +1,5 @@
 // Ranks earlier versions for thinning. Trackers and archives use the same rule, which is part of the log's rules.
-import { RETIRED_MS } from './limits.ts';
+import { VERSION_RETENTION_MS } from './limits.ts';
 import { DAY_MS, HOUR_MS } from './time.ts';
 
 const HOURLY_MS = 2 * DAY_MS;
@@ -16,10 +16,10 @@ export interface Lifetime {
  * - 1: it was replaced in the last hour.
  * - 0: neither.
  */
-export function worthOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2 {
+export function retentionPriorityOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2 {
   const ageMs = nowMs - untilMs;
   const periodMs = ageMs <= HOURLY_MS ? HOUR_MS : DAY_MS;
-  if (ageMs <= RETIRED_MS && Math.floor(fromMs / periodMs) < Math.floor(untilMs / periodMs)) return 2;
+  if (ageMs <= VERSION_RETENTION_MS && Math.floor(fromMs / periodMs) < Math.floor(untilMs / periodMs)) return 2;
   return ageMs <= HOUR_MS ? 1 : 0;
 }
 
@@ -27,13 +27,13 @@ export function worthOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2
  * Returns the version to thin out first: among those of the lowest priority, the one that was current for the shortest
  * time.
  */
-export function leastWorth<T>(versions: readonly T[], lifetimeOf: (one: T) => Lifetime, nowMs: number): T | undefined {
-  let least: { version: T; worth: number; lifeMs: number } | undefined;
+export function firstToThin<T>(versions: readonly T[], lifetimeOf: (one: T) => Lifetime, nowMs: number): T | undefined {
+  let least: { version: T; worth: number; durationMs: number } | undefined;
   for (const version of versions) {
     const lifetime = lifetimeOf(version);
-    const worth = worthOf(lifetime, nowMs);
-    const lifeMs = lifetime.untilMs - lifetime.fromMs;
-    if (!least || (worth - least.worth || lifeMs - least.lifeMs) < 0) least = { version, worth, lifeMs };
+    const worth = retentionPriorityOf(lifetime, nowMs);
+    const durationMs = lifetime.untilMs - lifetime.fromMs;
+    if (!least || (worth - least.worth || durationMs - least.durationMs) < 0) least = { version, worth, durationMs };
   }
   return least?.version;
 }

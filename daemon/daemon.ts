@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import type { TlsIdentity } from '../codec/auth/identity.ts';
 import { STORE_PORT_DEFAULT } from '../codec/control/supervision.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
-import { serverSecrets } from '../codec/system/files/key-backups.ts';
+import { serverSecretPaths } from '../codec/system/files/key-backups.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import type { DaemonArguments } from './base/process/arguments.ts';
 import { loadIdentity, openDataDir } from './base/process/data-dir.ts';
@@ -29,14 +29,14 @@ import { makeTrackerPort } from './network/trackers/tracker-port.ts';
 import { ClusterTrust } from './network/trackers/trust.ts';
 import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
-import { OutboxStore } from './storage/database/outbox-store.ts';
-import { SettingsStore } from './storage/database/settings-store.ts';
-import { ShareStore } from './storage/database/share-store.ts';
-import { isUnused, openStore, type Sqlite } from './storage/database/store.ts';
+import { OutboxTable } from './storage/database/outbox-store.ts';
+import { SettingsTable } from './storage/database/settings-store.ts';
+import { ShareTable } from './storage/database/share-store.ts';
+import { hasNoUserData, openDaemonDatabase, type Sqlite } from './storage/database/store.ts';
 import { FileHasher } from './storage/disk/hash.ts';
 import { HashPool } from './storage/disk/hash-pool.ts';
-import { Copies } from './storage/local-content/copies.ts';
-import { OwnReads } from './transfers/reader/own-reads.ts';
+import { LocalCopies } from './storage/local-content/copies.ts';
+import { DaemonReader } from './transfers/reader/own-reads.ts';
 import { makePathPort } from './transfers/reader/path-port.ts';
 import { shareHolder } from './transfers/shares/holder.ts';
 import { PieceChecker } from './transfers/shares/integrity/check-pieces.ts';
@@ -54,7 +54,7 @@ export interface RunningDaemon {
   /** The control API's context, which monitoring and SIGHUP use too. */
   readonly context: ControlContext;
   /** Resolves when `mt daemon stop` requests a shutdown. */
-  readonly stopAsked: Promise<void>;
+  readonly stopRequested: Promise<void>;
   /** Stops transfers, flushes the database, and releases the socket and the lock. */
   close(): Promise<void>;
 }
@@ -73,9 +73,9 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
   };
   try {
     const identity = await loadIdentity(dataDir.files.identity);
-    const db = openStore(dataDir.files.store);
+    const db = openDaemonDatabase(dataDir.files.store);
     closers.push(() => db.close());
-    const settings = new SettingsStore(db);
+    const settings = new SettingsTable(db);
     const trust = new ClusterTrust(settings, trackerInfo.keyFingerprints, args.trustFirstUse);
     let onTracker = (): void => {};
     const client = new TrackerClient({
@@ -90,11 +90,11 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       },
     });
     closers.push(() => client.close());
-    const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
+    const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
     closers.push(() => outbox.close());
     const shares = new Shares({
       db,
-      store: new ShareStore(db),
+      table: new ShareTable(db),
       outbox,
       log,
       onStopped: (file, but) => {
@@ -113,14 +113,14 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       directory: join(args.dataDir, 'folders'),
       dataDirectories: [
         ...['', 'folders', 'cache', 'repairs'].map((name) => join(realpathSync.native(args.dataDir), name)),
-        ...serverSecrets(process.env),
+        ...serverSecretPaths(process.env),
       ],
       transfers: () => dataPlane,
       hasher: new FileHasher(pool),
       isStore: (): boolean => session.isStore,
     });
     shares.folders = folders;
-    const copies = new Copies([shareHolder(shares), folders.contents]);
+    const copies = new LocalCopies([shareHolder(shares), folders.contents]);
 
     const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: {
@@ -149,7 +149,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     const top = new TopFolder({ client, folders, modes, settings, isStore: (): boolean => session.isStore, log });
     closers.push(() => top.close());
     const access = { fetching, paths: makePathPort(client) };
-    const reads = new OwnReads({ access, client, directory: join(args.dataDir, 'cache'), settings, log });
+    const reads = new DaemonReader({ access, client, directory: join(args.dataDir, 'cache'), settings, log });
     closers.push(() => reads.close());
     const place = trackReachability({ args, listenPort, client, log, onChange: () => session.beatSoon() }, closers);
     const session: Session = new Session({
@@ -186,16 +186,16 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       settings,
       about,
     };
-    const stopAsked = Promise.withResolvers<void>();
-    const control = new ControlServer(context, log, stopAsked.resolve);
+    const stopRequested = Promise.withResolvers<void>();
+    const control = new ControlServer(context, log, stopRequested.resolve);
     await control.listen();
     closers.push(() => control.close());
 
     const address = args.announce ?? listenPort.address ?? place.localAddresses.main;
-    dataDir.announce(address, args.socket);
+    dataDir.recordProcess(address, args.socket);
     outbox.start(shares);
     session.start();
-    return { address, socket: args.socket, context, stopAsked: stopAsked.promise, close };
+    return { address, socket: args.socket, context, stopRequested: stopRequested.promise, close };
   } catch (error) {
     await close();
     throw error;
@@ -226,7 +226,7 @@ function identityPort(
   };
 }
 
-interface SharingParts {
+interface SharingDeps {
   readonly args: DaemonArguments;
   readonly pool: HashPool;
   readonly folders: Folders;
@@ -237,11 +237,11 @@ interface SharingParts {
 }
 
 /** Builds the parts that create and maintain single shares. */
-function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
-  const { args, pool, client, shares, folders, dataPlane, log } = parts;
+function startSharing(deps: SharingDeps, closers: (() => unknown)[]) {
+  const { args, pool, client, shares, folders, dataPlane, log } = deps;
   const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
   const directory = join(args.dataDir, 'repairs');
-  const nowMs = () => client.clock.surelyMs();
+  const nowMs = () => client.clock.lowerBoundMs();
   const maintenance = new ShareMaintenance({ shares, pool, dataPlane, directory, nowMs, log });
   closers.push(() => maintenance.close());
   const sources = [maintenance.scrub, new FolderScrub({ folders, checker: new PieceChecker(pool), log })];
@@ -255,8 +255,8 @@ function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
  * service names its trackers.
  */
 function canMove({ start }: DaemonArguments, db: Sqlite): boolean {
-  const isToldEachTime = start.options['tracker-info'] === undefined || process.env.INVOCATION_ID !== undefined;
-  return !isToldEachTime && isUnused(db);
+  const hasFixedTrackers = start.options['tracker-info'] === undefined || process.env.INVOCATION_ID !== undefined;
+  return !hasFixedTrackers && hasNoUserData(db);
 }
 
 function placesOf({ dataDir, socket }: DaemonArguments) {

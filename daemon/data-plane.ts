@@ -14,23 +14,23 @@ import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from '
 import type {
   DataPlane,
   DataPlanePorts,
-  DownloadAnswer,
+  DownloadResult,
   DownloadCallOptions,
   DownloadRequest,
   FetchRequest,
   TransferLimits,
 } from './network/flow/ports.ts';
 import { peerTlsOptions } from './network/peer/auth/tls.ts';
-import { type KeptPort, ListenPort } from './network/peer/listen-port.ts';
+import { type PersistedPort, ListenPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
-import { Serving } from './network/peer/serve/serving.ts';
+import { PeerServer } from './network/peer/serve/serving.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
-import { DownloadStore } from './storage/database/download-store.ts';
+import { DownloadTable } from './storage/database/download-store.ts';
 import type { Sqlite } from './storage/database/store.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
-import type { Claim } from './storage/local-content/holder.ts';
+import type { CopyClaim } from './storage/local-content/holder.ts';
 import type { DownloadContext } from './transfers/download/context.ts';
 import { removeKeeperLeftovers } from './transfers/download/keeper-leftovers.ts';
 import { DownloadManager } from './transfers/download/manager.ts';
@@ -40,13 +40,13 @@ import type { FetchContext } from './transfers/fetch/context.ts';
 import { fetchPieces } from './transfers/fetch/piece-fetch.ts';
 import type { StagedDownload } from './transfers/fetch/staged/staged-download.ts';
 import { StagedDownloads } from './transfers/fetch/staged/staged-downloads.ts';
-import { askForProof } from './transfers/proof/asker.ts';
+import { requestProof } from './transfers/proof/asker.ts';
 
 export interface DataPlaneOptions {
   readonly ports: DataPlanePorts;
   /** The listen address. null means every address, and port 0 any free port. */
   readonly listen: Address | null;
-  readonly keptPort: KeptPort;
+  readonly keptPort: PersistedPort;
   readonly limits: TransferLimits;
   readonly connections?: AdmissionLimits;
   /** The daemon's database. Resume maps are stored beside it. */
@@ -83,14 +83,14 @@ class PeerDataPlane implements DataPlane {
   readonly #downloading: DownloadContext;
   readonly listenPort: ListenPort;
   readonly #listener: PeerListener;
-  readonly #serving: Serving;
+  readonly #serving: PeerServer;
   readonly #reversalResponder: ReversalResponder;
   readonly #manager: DownloadManager;
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
   readonly #log: Logger;
   /** Serialises session changes. */
-  #turn: Promise<void> = Promise.resolve();
+  #sessionChanges: Promise<void> = Promise.resolve();
 
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
     this.#log = log;
@@ -100,7 +100,7 @@ class PeerDataPlane implements DataPlane {
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
     this.fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
-    this.#serving = new Serving(ports, this.#resources, log);
+    this.#serving = new PeerServer(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
     this.#reversalResponder = new ReversalResponder({
       context,
@@ -115,7 +115,7 @@ class PeerDataPlane implements DataPlane {
     mkdirSync(maps, { recursive: true, mode: 0o700 });
     this.#downloading = {
       ports: { ...ports, shares: withFolders(ports) },
-      store: new DownloadStore(db),
+      table: new DownloadTable(db),
       resources: this.#resources,
       serving: this.#serving,
       dialler: this.fetching.dialler,
@@ -131,7 +131,7 @@ class PeerDataPlane implements DataPlane {
     return removeKeeperLeftovers(this.#downloading);
   }
 
-  download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
+  download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     return this.#manager.download(request, options);
   }
 
@@ -173,8 +173,8 @@ class PeerDataPlane implements DataPlane {
     return this.#staged.fetch(request);
   }
 
-  askForProof(groupId: string, holder: RemoteHolder, copies: readonly Claim[], signal: AbortSignal) {
-    return askForProof(this.fetching, groupId, holder, copies, signal);
+  requestProof(groupId: string, holder: RemoteHolder, copies: readonly CopyClaim[], signal: AbortSignal) {
+    return requestProof(this.fetching, groupId, holder, copies, signal);
   }
 
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void> {
@@ -206,7 +206,7 @@ class PeerDataPlane implements DataPlane {
     if (userId === null) this.#serving.stop(null);
     this.#staged.onSession(userId);
     if (userId === null) this.#batches.stop(notLoggedIn());
-    this.#turn = this.#turn
+    this.#sessionChanges = this.#sessionChanges
       .then(() => this.#manager.setUser(userId))
       .catch((error: unknown) => this.#log.error({ err: error }, 'downloads could not follow the session'));
   }
@@ -243,8 +243,8 @@ class PeerDataPlane implements DataPlane {
     this.#staged.stopGroup(groupId, error);
   }
 
-  onCalled(call: PeerCall): void {
-    this.#reversalResponder.answer(call);
+  onReversalRequest(call: PeerCall): void {
+    this.#reversalResponder.dialBack(call);
   }
 
   /** Returns the folder downloads that a command about this file applies to: none while the user downloads it too. */
@@ -256,7 +256,7 @@ class PeerDataPlane implements DataPlane {
     this.#reversalResponder.close();
     this.#batches.close();
     await this.#staged.close();
-    await this.#turn;
+    await this.#sessionChanges;
     await this.#manager.close();
     await this.#serving.close();
     await this.#listener.close();

@@ -5,7 +5,7 @@ import { formatAddress } from '../codec/ids.ts';
 import { exitOnUncaught, exitWith, stopOnSignal, tryReload } from '../codec/service/lifecycle.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
-import { tellSupervisor } from '../codec/service/supervised.ts';
+import { reportToSupervisor } from '../codec/service/supervised.ts';
 import { printVersion } from '../codec/system/base/build.ts';
 import { returnMemoryWhenIdle } from '../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../codec/system/process/signals.ts';
@@ -13,8 +13,8 @@ import { endStartUp, holdYoungGeneration } from '../codec/system/process/start-u
 import { enterDirectory } from '../codec/system/process/working-directory.ts';
 import { type DaemonArguments, parseArguments, USAGE } from './base/process/arguments.ts';
 import { detach } from './base/process/detach.ts';
-import { noteStart } from './base/process/last-start.ts';
-import { optimiseLater } from './base/system/compiler.ts';
+import { recordStart } from './base/process/last-start.ts';
+import { delayJitOptimisation } from './base/system/compiler.ts';
 import { keepHeapSmall } from './base/system/garbage.ts';
 import { limitsAtStart } from './control/files/transfers.ts';
 import { monitorDaemon } from './control/status/metrics.ts';
@@ -38,11 +38,11 @@ async function run(args: DaemonArguments): Promise<void> {
   const daemon = await startDaemon(args, log);
   endStartUp();
   keepHeapSmall();
-  optimiseLater();
+  delayJitOptimisation();
   const toFirstDirectory = enterDirectory(args.dataDir);
-  const monitor = await monitorIfAsked(args, daemon);
+  const monitor = await monitorIfEnabled(args, daemon);
   const stop = stopOnSignal(log, () => Promise.all([monitor?.close(), daemon.close()]), fatal);
-  void daemon.stopAsked.then(stop);
+  void daemon.stopRequested.then(stop);
   onReloadSignal(() => {
     toFirstDirectory(); // the command line may have relative paths
     tryReload(log, () => reload(daemon, log));
@@ -52,16 +52,16 @@ async function run(args: DaemonArguments): Promise<void> {
   // `mt daemon start` must never take the store for the user's daemon.
   if (args.storeDirectory === null) rememberStart(args, log);
   process.stdout.write(`mt-peerd ready on ${formatAddress(daemon.address)}, socket ${daemon.socket}\n`);
-  if (args.storeDirectory === null) tellSupervisor({ daemon_key: daemon.context.client.identity.fingerprint });
+  if (args.storeDirectory === null) reportToSupervisor({ daemon_key: daemon.context.client.identity.fingerprint });
   else serveAsStore(daemon.context, args.storeDirectory, log).catch(fatal);
-  tellSupervisor({ ready: true, version: VERSION });
+  reportToSupervisor({ ready: true, version: VERSION });
   await notifySystemd(log, 'READY=1');
 }
 
 /** Records the arguments, so that `mt-peerd` and `mt daemon start` can run without any. */
 function rememberStart({ start }: DaemonArguments, log: Logger): void {
   try {
-    noteStart(process.env, { ...start, at: Date.now() });
+    recordStart(process.env, { ...start, at: Date.now() });
   } catch (error) {
     log.warn({ err: error }, 'how this daemon was started cannot be noted: the next start needs its arguments again');
   }
@@ -71,7 +71,7 @@ function rememberStart({ start }: DaemonArguments, log: Logger): void {
  * Starts monitoring, or returns null without --metrics-port. If the port cannot be bound, the daemon shuts down cleanly
  * and notifies the trackers.
  */
-async function monitorIfAsked({ metricsPort }: DaemonArguments, daemon: RunningDaemon) {
+async function monitorIfEnabled({ metricsPort }: DaemonArguments, daemon: RunningDaemon) {
   if (metricsPort === null) return null;
   try {
     return await monitorDaemon(metricsPort, daemon.context);

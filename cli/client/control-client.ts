@@ -8,9 +8,9 @@ import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/con
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { defaultPeerDir, ownServerDir, startRecordsDir } from '../../codec/system/base/places.ts';
-import { type Pipe, proofOf } from '../../codec/system/network/pipes.ts';
+import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
 import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
-import { connectOwn } from './own-socket.ts';
+import { connectToOwnDaemon } from './own-socket.ts';
 import { VERSION } from './version.ts';
 
 export type ControlMethod = keyof ControlApi & string;
@@ -25,7 +25,7 @@ export interface ControlCallOptions<M extends ControlMethod> {
 }
 
 /** The extra time in which the daemon may report its own timeout. Only a hung daemon is slower. */
-const ANSWER_GRACE_MS = 3_000;
+const RESPONSE_GRACE_MS = 3_000;
 
 export class ControlClient {
   readonly #socketPath: string;
@@ -44,7 +44,7 @@ export class ControlClient {
   static async open(
     socketPath: string,
     options: { signal: AbortSignal; timeoutMs: number },
-    connect: (path: string) => { socket: Duplex; pipe: Pipe | null } = connectOwn,
+    connect: (path: string) => { socket: Duplex; pipe: Pipe | null } = connectToOwnDaemon,
   ): Promise<ControlClient> {
     let own: ReturnType<typeof connect>;
     try {
@@ -65,9 +65,9 @@ export class ControlClient {
     const client = new ControlClient(socketPath, connection as RpcConnection<ControlApi>);
     try {
       const greeted = Promise.race([connection.ready, failed]);
-      const hello = await withDeadline(greeted, options.signal, options.timeoutMs + ANSWER_GRACE_MS);
+      const hello = await withDeadline(greeted, options.signal, options.timeoutMs + RESPONSE_GRACE_MS);
       client.#daemonVersion = hello.version;
-      if (own.pipe) await client.#requireSecondFactor(own.pipe, options);
+      if (own.pipe) await client.#authenticatePipe(own.pipe, options);
       return client;
     } catch (error) {
       client.close();
@@ -95,16 +95,16 @@ export class ControlClient {
   ): Promise<Result<ControlApi, M>> {
     const request = { timeout_ms: options.timeoutMs, ...params } as Params<ControlApi, M>;
     const abort = new AbortController();
-    const answer = this.#connection.call(method, request, {
+    const response = this.#connection.call(method, request, {
       signal: abort.signal,
       ...(options.onEvent ? { onEvent: options.onEvent } : {}),
     });
     try {
-      const deadlineMs = options.unbounded ? 0 : options.timeoutMs + ANSWER_GRACE_MS;
-      return await withDeadline(answer, options.signal, deadlineMs);
+      const deadlineMs = options.unbounded ? 0 : options.timeoutMs + RESPONSE_GRACE_MS;
+      return await withDeadline(response, options.signal, deadlineMs);
     } catch (error) {
       abort.abort();
-      answer.catch(() => {});
+      response.catch(() => {});
       throw this.#callError(method, error);
     }
   }
@@ -127,10 +127,10 @@ export class ControlClient {
     await withDeadline(this.#connection.closed, signal, 0);
   }
 
-  async #requireSecondFactor(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
+  async #authenticatePipe(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
     const challenge = randomBytes(16).toString('hex');
     const { proof } = await this.call('prove_socket', { challenge }, options);
-    if (proof !== proofOf(pipe, challenge)) {
+    if (proof !== pipeProofOf(pipe, challenge)) {
       throw unreachable(this.#socketPath, Object.assign(new Error('not ours'), { code: 'EACCES' }));
     }
   }

@@ -3,7 +3,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
 
-export interface AskOptions<M extends ControlMethod> {
+export interface DaemonCallOptions<M extends ControlMethod> {
   readonly signal: AbortSignal;
   /** Disables the client's deadline, as `onEvent` does. */
   readonly unbounded?: boolean;
@@ -24,10 +24,10 @@ export class DaemonClient {
    * Calls one control method, connecting first if needed.
    * @throws MtError the daemon's error, or DAEMON_UNREACHABLE.
    */
-  async ask<M extends ControlMethod>(
+  async rpc<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
-    { signal, onEvent, unbounded = onEvent !== undefined }: AskOptions<M>,
+    { signal, onEvent, unbounded = onEvent !== undefined }: DaemonCallOptions<M>,
   ): Promise<Result<ControlApi, M>> {
     const client = await this.#client();
     const options = { signal, timeoutMs: this.timeoutMs, unbounded };

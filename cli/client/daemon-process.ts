@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
-import { ownProgram } from '../../codec/system/base/own-files.ts';
+import { ownProgramArgument } from '../../codec/system/base/own-files.ts';
 import { isRunning } from '../../codec/system/process/processes.ts';
 import { WARNING_PREFIX } from '../../codec/text/warning.ts';
 
@@ -47,7 +47,7 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
  * Stops a daemon of release 0.1.0, which needs a signal for that.
  * @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT
  */
-export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void> {
+export async function stopOldDaemon(pid: number, timeoutMs: number): Promise<void> {
   // If the socket belongs to a container, the pid names another process here.
   if (!isRunning(pid, 'mt-peerd')) {
     throw new MtError(
@@ -66,7 +66,7 @@ export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void
 
 function peerdProgram(): string {
   const script = () => join(dirname(realpathSync(process.argv[1]!)), '..', '..', 'daemon', 'bin', 'mt-peerd.cjs');
-  return ownProgram('peerd', script);
+  return ownProgramArgument('peerd', script);
 }
 
 function signal(pid: number, name: NodeJS.Signals): void {

@@ -7,30 +7,30 @@ import { nullOn } from '../../codec/errors.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
-import { unanswered } from './unanswered.ts';
+import { nullOnFailure } from './unanswered.ts';
 
 /** The timeout of optional lookups, so that a status does not wait out an election. */
 const COUNT_MS_MAX = 5_000;
 
-export type Ask = <M extends ControlMethod>(
+export type DaemonRpc = <M extends ControlMethod>(
   method: M,
   params: Params<ControlApi, M>,
   options?: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void },
 ) => Promise<Result<ControlApi, M>>;
 
 /** Lists the daemon's folders. @returns null if the daemon is too old to report them. */
-export async function foldersIfKnown(ask: Ask): Promise<FolderRow[] | null> {
-  return (await unlessTooOld(ask('list_folders', { or_none: true })))?.folders ?? null;
+export async function foldersIfKnown(rpc: DaemonRpc): Promise<FolderRow[] | null> {
+  return (await unlessTooOld(rpc('list_folders', { or_none: true })))?.folders ?? null;
 }
 
 /** Lists the folders' paths. It needs no tracker, and returns none if nobody is logged in. */
-export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
-  const known = await unlessTooOld(ask('list_folder_roots', {}));
-  const folders = known?.folders ?? (await foldersIfKnown(ask));
+export async function folderRoots(rpc: DaemonRpc): Promise<FolderRoot[]> {
+  const known = await unlessTooOld(rpc('list_folder_roots', {}));
+  const folders = known?.folders ?? (await foldersIfKnown(rpc));
   if (folders !== null) return folders;
   const [receiving, sending] = await Promise.all([
-    unlessTooOld(ask('show_kept', {})),
-    unlessTooOld(ask('list_watches', {})),
+    unlessTooOld(rpc('show_kept', {})),
+    unlessTooOld(rpc('list_watches', {})),
   ]);
   return [
     ...(receiving?.kept ?? []).map(({ group_id, directory }) => ({
@@ -56,31 +56,31 @@ export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonl
 /**
  * Returns the copy counts of a folder's group; null if no tracker responds in time, or a program is too old to count.
  */
-export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
+export async function copiesOf(rpc: DaemonRpc, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
   if (status === 'offline') return null;
-  return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
+  return await rpc('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure);
 }
 
 /**
  * Lists the gateway's uploads that the rules ignore; none if no tracker responds in time, or a program is too old to
  * list them.
  */
-export async function ignoredUploadsOf(ask: Ask, group_id: string): Promise<IgnoredUpload[]> {
-  return (await ask('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered))?.uploads ?? [];
+export async function ignoredUploadsOf(rpc: DaemonRpc, group_id: string): Promise<IgnoredUpload[]> {
+  return (await rpc('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure))?.uploads ?? [];
 }
 
 /**
  * Returns a warning if an unapplied .gitignore above the folder would cover a synced file; otherwise null.
  * @param path a directory that is about to be synced; null for the group's folders.
  */
-export async function outerGitignoreWarning(ask: Ask, group_id: string, path: string | null): Promise<string | null> {
+export async function outerGitignoreWarning(rpc: DaemonRpc, group_id: string, path: string | null): Promise<string | null> {
   const params = { group_id, path, timeout_ms: COUNT_MS_MAX };
-  const found = (await ask('preview_outer_gitignore', params, { unbounded: true }).catch(unanswered))?.found;
+  const found = (await rpc('preview_outer_gitignore', params, { unbounded: true }).catch(nullOnFailure))?.found;
   if (!found) return null;
   return `${found.file} is above the folder's top and is not applied, so ${found.path} syncs. To ignore it, copy its line into a .gitignore in the folder.`;
 }
 
 /** Returns a call's result, or null if the daemon or the trackers are too old to have the method. */
-export function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
-  return answer.catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION'));
+export function unlessTooOld<T>(response: Promise<T>): Promise<T | null> {
+  return response.catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION'));
 }

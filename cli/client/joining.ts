@@ -10,7 +10,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { knownTrackers, stateDir } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, stateDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
@@ -28,7 +28,7 @@ export type Cluster = Pick<Invitation, 'trackers' | 'fingerprint'>;
  * @param words options of mt-peerd, including its socket.
  * @throws MtError mt-peerd's error.
  */
-export async function startFor(cluster: Cluster | null, words: readonly string[]): Promise<void> {
+export async function startDaemonFor(cluster: Cluster | null, words: readonly string[]): Promise<void> {
   const trackers = cluster === null ? undefined : writeTrackerInfo(cluster, process.env);
   try {
     await startDaemon(words, trackers);
@@ -43,7 +43,7 @@ export async function startFor(cluster: Cluster | null, words: readonly string[]
 /** Returns the cluster of the tracker that runs on this computer without arguments; null if none is running. */
 export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null> {
   try {
-    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(knownTrackers(env))));
+    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(defaultTrackerInfoPath(env))));
     // The last address is on loopback (cluster/process/own-cluster.ts).
     const socket = connect({ ...addresses.at(-1)!, timeout: OWN_TRACKER_MS_MAX });
     socket.once('timeout', () => socket.destroy(new Error('no answer')));
@@ -55,7 +55,7 @@ export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null
 }
 
 /** Whether the daemon belongs to another cluster, and can switch without losing anything. */
-export function shouldMove(
+export function shouldSwitchCluster(
   { can_move, cluster_keys = [] }: Result<ControlApi, 'status'>,
   { fingerprint }: Cluster,
 ): boolean {
@@ -63,7 +63,7 @@ export function shouldMove(
 }
 
 /** Restarts a stopped daemon in the code's cluster. */
-export async function startElsewhere(
+export async function restartInCluster(
   cluster: Cluster,
   { data_dir, socket }: Result<ControlApi, 'status'>,
 ): Promise<void> {
@@ -83,7 +83,7 @@ function codeNeeded(): MtError {
  * here, its own file is used.
  */
 function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.ProcessEnv): string {
-  if (isIn(knownTrackers(env), fingerprint)) return knownTrackers(env);
+  if (isIn(defaultTrackerInfoPath(env), fingerprint)) return defaultTrackerInfoPath(env);
   const folder = stateDir(env);
   const path = join(folder, `trackers-${fingerprint.slice(0, 8)}.txt`);
   const lines = [

@@ -4,10 +4,10 @@ import { constants, existsSync, fstatSync, lstatSync, type Stats } from 'node:fs
 import { connect, type OnReadOpts, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { openDescriptor } from '../../codec/system/base/descriptor.ts';
-import { lastingSocket, runtimeSocket } from '../../codec/system/base/places.ts';
+import { dataDirSocket, runtimeSocket } from '../../codec/system/base/places.ts';
 import { ownUid } from '../../codec/system/base/users.ts';
-import { AS_PLACE, rootOf } from '../../codec/system/files/open-files.ts';
-import { HAS_PIPES, type Pipe, readPipe } from '../../codec/system/network/pipes.ts';
+import { DIRECTORY_HANDLE_FLAGS, pathThroughFd } from '../../codec/system/files/open-files.ts';
+import { HAS_PIPES, type Pipe, readPipeFile } from '../../codec/system/network/pipes.ts';
 
 const STICKY = 0o1000;
 const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
@@ -18,9 +18,9 @@ const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
  * @returns the connecting socket, which reports later failures by its `error` event.
  * @throws NodeJS.ErrnoException: ENOENT, or EACCES if other users could put a socket there.
  */
-export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket; pipe: Pipe | null } {
-  if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path), onread), pipe: null };
-  const pipe = readPipe(path);
+export function connectToOwnDaemon(path: string, onread?: OnReadOpts): { socket: Socket; pipe: Pipe | null } {
+  if (!HAS_PIPES) return { socket: connectHeld(withSocketFallback(path), onread), pipe: null };
+  const pipe = readPipeFile(path);
   return { socket: connect({ path: pipe.name, onread }), pipe };
 }
 
@@ -28,16 +28,16 @@ export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket;
  * Returns the socket in the data directory if the default socket is gone. A logout removes the runtime directory, but a
  * daemon that outlives it still listens there.
  */
-export function afterLogout(path: string): string {
+export function withSocketFallback(path: string): string {
   if (existsSync(path) || path !== runtimeSocket(process.env)) return path;
-  return existsSync(lastingSocket(process.env)) ? lastingSocket(process.env) : path;
+  return existsSync(dataDirSocket(process.env)) ? dataDirSocket(process.env) : path;
 }
 
 function connectHeld(path: string, onread?: OnReadOpts): Socket {
   const uid = ownUid();
   if (uid === 0) return connect({ path, onread });
-  using directory = openDescriptor(dirname(path), AS_PLACE);
-  const held = `${rootOf(directory.fd, dirname(path))}/${basename(path)}`;
+  using directory = openDescriptor(dirname(path), DIRECTORY_HANDLE_FLAGS);
+  const held = `${pathThroughFd(directory.fd, dirname(path))}/${basename(path)}`;
   const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory.fd), uid);
   if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
   // connect(2) is called synchronously, while the directory is still open.

@@ -14,7 +14,7 @@ export default class AcceptRequest extends BaseCommand {
     const { args } = await this.parseLine(AcceptRequest);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    await this.ask('accept_request', { group_id, user_id });
+    await this.rpc('accept_request', { group_id, user_id });
     this.done({ group_id, user_id }, `${user_id} is now a member of ${group_id}.`);
   }
 }

@@ -37,7 +37,7 @@ If anybody can create an account on the server, only its operator adds people wh
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     const { role } = flags;
-    await this.ask('add_member', { group_id, user_id, role });
+    await this.rpc('add_member', { group_id, user_id, role });
     this.done(
       { group_id, user_id, role },
       `${user_id} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`,

@@ -25,17 +25,17 @@ export default class AllowEdits extends BaseCommand {
     const { args } = await this.parseLine(AllowEdits);
     const group_id = requireId('group', args.group_id);
     if (args.who === undefined) {
-      const { everyone_edits } = await this.ask('list_members', { group_id });
-      return this.#tell(group_id, everyone_edits === true);
+      const { everyone_edits } = await this.rpc('list_members', { group_id });
+      return this.#print(group_id, everyone_edits === true);
     }
     const everyone = args.who === EVERYONE;
-    await this.ask('allow_edits', { group_id, everyone });
-    this.#tell(group_id, everyone);
+    await this.rpc('allow_edits', { group_id, everyone });
+    this.#print(group_id, everyone);
   }
 
-  #tell(group_id: string, everyone: boolean): void {
+  #print(group_id: string, everyone: boolean): void {
     const who = everyone ? `every member of ${group_id}` : `its publisher, and the owner and admins of ${group_id}`;
-    this.answer(
+    this.printResult(
       { group_id, who: everyone ? EVERYONE : PUBLISHERS },
       () => `A file can be edited, renamed and removed by ${who}.`,
     );

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { reachOf } from '../../codec/auth/link-secret.ts';
+import { urlReachability } from '../../codec/auth/link-secret.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { APP_NAME_LENGTH_MAX, APP_PASSWORD_TTL_MS_MAX } from '../../codec/limits.ts';
@@ -56,13 +56,13 @@ It opens one group, or one directory of it, through the gateway (mt gateway), an
     }
     const life_ms = flags.days === undefined ? null : parseDays('--days', flags.days, APP_PASSWORD_TTL_MS_MAX);
     const { path } = flags.path ? await this.readPath(group_id, flags.path, { allowTop: true }) : { path: '' };
-    const made = await this.ask('create_app_password', { group_id, path, write, name, life_ms, ...(add && { add }) });
+    const made = await this.rpc('create_app_password', { group_id, path, write, name, life_ms, ...(add && { add }) });
     const { url, user_id, password, expires_at, computer_id } = made;
-    this.answerWhole(made, `Address:  ${url}\nUser:     ${user_id}\nPassword: ${password}`);
+    this.printVerbatim(made, `Address:  ${url}\nUser:     ${user_id}\nPassword: ${password}`);
     const what = path === '' ? `all of ${group_id}` : escapeForTerminal(path);
     const until = expires_at === null ? '' : ` until ${formatTime(expires_at)}`;
     this.note(`The password is not shown again. It can ${describeAppRights({ add, write })} ${what}${until}.`);
-    if (reachOf(url) === 'private') this.note('The address works only in the local network or a VPN.');
+    if (urlReachability(url) === 'private') this.note('The address works only in the local network or a VPN.');
     this.note(`To end it: mt computers --forget ${computer_id}`);
   }
 }

@@ -17,7 +17,7 @@ The part that was fetched is deleted. A complete download only leaves the list: 
     const { args } = await this.parseLine(CancelDownload);
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    await this.ask('cancel_download', { group_id, file_name });
+    await this.rpc('cancel_download', { group_id, file_name });
     this.done({ group_id, file_name }, `Cancelled the download of ${escapeForTerminal(path)}.`);
   }
 }

@@ -6,7 +6,7 @@ import { DaemonClient } from '../client/daemon-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
-import { parseRange, rangeIn } from '../read/range.ts';
+import { parseRange, clampRangeToFile } from '../read/range.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion } from '../render/units.ts';
@@ -49,8 +49,8 @@ Only the pieces that it needs are fetched, and every byte is verified first. The
     const which = flags.version === undefined ? {} : { version: parseVersion(flags.version) };
     const includeRemoved = flags.at !== undefined || flags.version !== undefined;
     const { path } = await this.readPath(group_id, args.path, { allowTop: true, includeRemoved });
-    const revision = await applyTreeFlags(group_id, flags, this.ask.bind(this));
-    const file = await this.ask('find_path', { group_id, path, revision, ...which }, { unbounded: true });
+    const revision = await applyTreeFlags(group_id, flags, this.rpc.bind(this));
+    const file = await this.rpc('find_path', { group_id, path, revision, ...which }, { unbounded: true });
     if (file.kind === 'directory') {
       const message = `"${path || '/'}" is a directory`;
       throw new MtError(
@@ -62,7 +62,7 @@ Only the pieces that it needs are fetched, and every byte is verified first. The
     if (file.thinned) this.warning('The history no longer has the version of that moment. This is the one before it.');
     const tree = new RemoteTree(new DaemonClient(this.socket!, this.timeoutMs), group_id, revision);
     try {
-      await tree.read(file, rangeIn(file, range), this.#stdout(), this.signal);
+      await tree.read(file, clampRangeToFile(file, range), this.#stdout(), this.signal);
     } catch (error) {
       // With --json the runner would append the error to the content.
       if (!flags.json || !this.#hasWritten || !isMtError(error)) throw error;

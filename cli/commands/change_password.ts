@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { describeOthers, othersIn } from '../common/still-logged-in.ts';
+import { describeOtherLogins, otherLoggedInComputers } from '../common/still-logged-in.ts';
 import { readPasswordChange, tryPassword } from '../input/passwords.ts';
 
 export default class ChangePassword extends BaseCommand {
@@ -29,7 +29,7 @@ Your app passwords end. Your other computers stay logged in, and are named. mt c
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ChangePassword);
     const isAsked = process.stdin.isTTY && !flags['password-stdin'];
-    const me = isAsked ? await this.ask('whoami', {}).catch(unanswered) : null;
+    const me = isAsked ? await this.rpc('whoami', {}).catch(nullOnFailure) : null;
     const { oldPassword, newPassword } = await readPasswordChange({
       userId: me?.user_id ?? null,
       fromStdin: flags['password-stdin'],
@@ -38,14 +38,14 @@ Your app passwords end. Your other computers stay logged in, and are named. mt c
       beforeAsking: () => this.client(),
     });
     const changed = await tryPassword(oldPassword, (old_password) =>
-      this.ask('change_password', { old_password, new_password: newPassword.text }),
+      this.rpc('change_password', { old_password, new_password: newPassword.text }),
     );
-    const others = othersIn(await this.ask('list_computers', { group_id: null }).catch(unanswered));
+    const others = otherLoggedInComputers(await this.rpc('list_computers', { group_id: null }).catch(nullOnFailure));
     const apps = changed.ended_app_passwords ?? 0;
     const ended = apps > 0 ? [`Your ${apps === 1 ? 'app password has' : `${apps} app passwords have`} ended.`] : [];
     this.done(
       { still_logged_in: others, ...changed },
-      ['Password changed.', ...ended, ...describeOthers(others)].join('\n'),
+      ['Password changed.', ...ended, ...describeOtherLogins(others)].join('\n'),
     );
   }
 }

@@ -25,7 +25,7 @@ export default class ChangePublisher extends BaseCommand {
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     const user_id = requireId('user', args.user_id);
-    await this.ask('change_publisher', { group_id, file_name, user_id });
+    await this.rpc('change_publisher', { group_id, file_name, user_id });
     this.done(
       { group_id, file_name, user_id },
       `${user_id} is now the publisher of ${escapeForTerminal(path)} in ${group_id}.`,

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
@@ -42,9 +42,9 @@ An invitation made before now no longer admits that account, so leaving and join
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     const role = args.role as 'reader' | 'member' | 'admin';
-    if (role === 'admin') await this.ask('make_admin', { group_id, user_id });
-    else await this.ask('change_role', { group_id, user_id, role });
-    const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
+    if (role === 'admin') await this.rpc('make_admin', { group_id, user_id });
+    else await this.rpc('change_role', { group_id, user_id, role });
+    const listing = await this.rpc('list_invitations', { group_id }).catch(nullOnFailure);
     const sentence = `${user_id} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`;
     this.done({ group_id, user_id, role, open_invitations: listing?.invitations ?? null }, sentence);
     // No code gives more than a member's rights.

@@ -38,7 +38,7 @@ export default class Completion extends BaseCommand {
       process.stdout.write((paths ? [':paths'] : found).map((line) => `${line}\n`).join(''));
       return;
     }
-    const { SCRIPTS } = await import('../shell/completion-scripts.ts');
+    const { COMPLETION_SCRIPTS: SCRIPTS } = await import('../shell/completion-scripts.ts');
     const script = Object.hasOwn(SCRIPTS, args.shell) ? SCRIPTS[args.shell as keyof typeof SCRIPTS] : undefined;
     if (!script || args.words) {
       throw new MtError(

@@ -6,7 +6,7 @@ import { chooseComputer, computersTable } from '../common/computers.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
-import { endedAppPasswordLines, nameOf, otherGroupsSentence, untilReturn } from '../render/computers.ts';
+import { revokedAppPasswordLines, computerLabelOf, otherGroupsSentence, returnConditionText } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Computers extends BaseCommand {
@@ -42,12 +42,12 @@ Your own computer is also logged out. The owner and admins can retire another me
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Computers);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
-    const { computers } = await this.ask('list_computers', { group_id });
+    const { computers } = await this.rpc('list_computers', { group_id });
     if (flags.forget === undefined)
-      return this.answer({ computers }, () =>
+      return this.printResult({ computers }, () =>
         computersTable(computers, { withUser: group_id !== null, withFolder: group_id !== null }),
       );
-    const own = group_id === null ? computers : (await this.ask('list_computers', { group_id: null })).computers;
+    const own = group_id === null ? computers : (await this.rpc('list_computers', { group_id: null })).computers;
     const listCommand = group_id === null ? 'mt computers' : `mt computers ${group_id}`;
     const hint = group_id === null ? "For another member's computer, name the group. " : '';
     const computer = chooseComputer(flags.forget, {
@@ -59,28 +59,28 @@ Your own computer is also logged out. The owner and admins can retire another me
     });
     const { computer_id, user_id, name } = computer;
     const isOwn = own.some((one) => one.computer_id === computer_id);
-    const shown = `${escapeForTerminal(nameOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
+    const shown = `${escapeForTerminal(computerLabelOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
     if (computer.app_password) {
-      const result = await this.ask('forget_computer', { group_id, computer_id });
+      const result = await this.rpc('forget_computer', { group_id, computer_id });
       return this.done({ computer_id, user_id, name, ...result }, `The app password ${shown} has ended.`);
     }
     let previewed: readonly string[] = [];
     if (this.isAtTerminal && !flags.yes) {
-      const { only_copies } = await this.ask('list_only_copies', { group_id, computer_id }, { unbounded: true });
+      const { only_copies } = await this.rpc('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
       previewed = onlyCopiesLines(only_copies, computer);
       await this.confirm([...inUse, ...previewed], 'Retire it?', { mayAsk: true });
     }
-    const result = await this.ask('forget_computer', { group_id, computer_id }, { unbounded: true });
+    const result = await this.rpc('forget_computer', { group_id, computer_id }, { unbounded: true });
     const sentence = result.logged_out
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
-      : `Retired ${shown} from ${group_id}. It cannot read the group until ${untilReturn(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
+      : `Retired ${shown} from ${group_id}. It cannot read the group until ${returnConditionText(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
     const named = onlyCopiesLines(result.only_copies, computer);
     const lines = [
       sentence,
       ...(named.join() === previewed.join() ? [] : named),
       ...(result.logged_out ? [] : [otherGroupsSentence(user_id, result.still_in)]),
-      ...endedAppPasswordLines(result.ended_app_passwords),
+      ...revokedAppPasswordLines(result.ended_app_passwords),
       ...retiredLinkLines(result.suspended_links),
     ];
     this.done({ computer_id, user_id, name, still_in: [], ...result }, lines.join('\n'));

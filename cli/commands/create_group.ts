@@ -2,14 +2,14 @@ import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
-import { displayNameProblem, tidyDisplayName } from '../../codec/text/display-name.ts';
+import { displayNameProblem, normalizeDisplayName } from '../../codec/text/display-name.ts';
 import { proposedId } from '../../codec/text/proposed-id.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { nextFolderLines } from '../common/next-folder.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.
@@ -34,12 +34,12 @@ With --team, the group is set up for a shared folder: every member may edit ever
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
     }
-    await this.ask('create_group', {
+    await this.rpc('create_group', {
       group_id,
       ...(flags.team && { team: true }),
       ...(flags['no-store'] && { store: false }),
     });
-    const next = flags.team ? await nextFolderLines(flags.json ? null : this.ask.bind(this), [group_id]) : [];
+    const next = flags.team ? await nextFolderLines(flags.json ? null : this.rpc.bind(this), [group_id]) : [];
     this.done({ group_id }, [`Created ${flags.team ? 'team ' : ''}group ${group_id}.`, ...next].join('\n'));
   }
 }
@@ -49,13 +49,13 @@ With --team, the group is set up for a shared folder: every member may edit ever
  * @throws MtError INVALID_NAME, which for a text like "Human Resources" explains how to set it as the display name.
  */
 function requireNewId(typed: string): string {
-  const name = tidyDisplayName(typed);
+  const name = normalizeDisplayName(typed);
   if (v.is(idSchema, typed) || !/[ \P{ASCII}]/u.test(name) || displayNameProblem(name) !== null)
     return requireId('group', typed);
   const id = proposedId(name, []);
   throw new MtError(
     'INVALID_NAME',
     `"${name}" cannot be the id of a group`,
-    withCommand(`Create it as ${id}, and then give it that name: `, `mt display_name ${quoted(name)} --group ${id}`),
+    withCommand(`Create it as ${id}, and then give it that name: `, `mt display_name ${quoteForShell(name)} --group ${id}`),
   );
 }

@@ -32,7 +32,7 @@ You are asked for a password of at least 8 characters, twice. A common one is re
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { similar } = await this.ask('create_user', { user_id, password: password.text });
+    const { similar } = await this.rpc('create_user', { user_id, password: password.text });
     if (similar) this.warning(`There is also an account ${similar}. If that is yours, use it: mt login ${similar}`);
     this.done({ user_id }, `Created user ${user_id}. Log in with: mt login ${user_id}`);
   }

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
-import type { Named } from '../../codec/tracker/people-api.ts';
-import { namingSentence, parseDisplayName, parseNamed } from '../../codec/tracker/typed-names.ts';
+import type { NameSubject } from '../../codec/tracker/people-api.ts';
+import { namingSentence, parseDisplayName, parseNameSubject } from '../../codec/tracker/typed-names.ts';
 import { ownCluster } from '../client/joining.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
@@ -49,10 +49,10 @@ You set your own, and the owner and admins set a group's. On the server, this co
     const words = args.text ?? [];
     if (flags.remove && words.length > 0) throw new MtError('USAGE', 'Give a name or --remove, but not both');
     const display_name = words.length === 0 ? null : parseDisplayName(words.join(' '));
-    const of = parseNamed(flags) ?? (await this.#ownAccount());
+    const of = parseNameSubject(flags) ?? (await this.#ownAccount());
     if (display_name === null && !flags.remove) return await this.#show(of);
     try {
-      await this.ask('set_display_name', { of, display_name });
+      await this.rpc('set_display_name', { of, display_name });
     } catch (error) {
       if (!isMtError(error, 'FORBIDDEN', 'NOT_OWNER', 'NOT_LOGGED_IN') || !(await this.#isOnServer())) throw error;
       await assignDisplayName(of, display_name, this.signal);
@@ -60,14 +60,14 @@ You set your own, and the owner and admins set a group's. On the server, this co
     this.done({ display_name }, namingSentence(of, display_name));
   }
 
-  async #show(of: Named): Promise<void> {
-    const { display_name } = await this.ask('find_display_name', { of });
+  async #show(of: NameSubject): Promise<void> {
+    const { display_name } = await this.rpc('find_display_name', { of });
     if (display_name === null) this.note(namingSentence(of, null));
-    this.answer({ display_name }, () => display_name ?? '');
+    this.printResult({ display_name }, () => display_name ?? '');
   }
 
-  async #ownAccount(): Promise<Named> {
-    const { user_id } = await this.ask('whoami', {});
+  async #ownAccount(): Promise<NameSubject> {
+    const { user_id } = await this.rpc('whoami', {});
     if (user_id === null) throw notLoggedIn();
     return { kind: 'user', id: user_id };
   }
@@ -75,6 +75,6 @@ You set your own, and the owner and admins set a group's. On the server, this co
   /** Whether the tracker that runs here is of this daemon's cluster. */
   async #isOnServer(): Promise<boolean> {
     const own = await ownCluster(process.env);
-    return own !== null && (await this.ask('status', {})).cluster_keys?.includes(own.fingerprint) === true;
+    return own !== null && (await this.rpc('status', {})).cluster_keys?.includes(own.fingerprint) === true;
   }
 }

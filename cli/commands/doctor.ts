@@ -1,11 +1,11 @@
 import { EXIT_OF, isMtError, type MtError } from '../../codec/errors.ts';
 import { withoutSyncedFiles } from '../client/folders.ts';
-import { afterLogout } from '../client/own-socket.ts';
+import { withSocketFallback } from '../client/own-socket.ts';
 import { socketPath } from '../client/socket-path.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
-import { checkApp } from '../doctor/accounts.ts';
+import { checkAuthenticator } from '../doctor/accounts.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkDecoder } from '../doctor/decoder.ts';
 import { checkFolders } from '../doctor/folders.ts';
@@ -14,11 +14,11 @@ import { listPorts } from '../doctor/ports.ts';
 import { checkServer } from '../doctor/server.ts';
 import { checkTransfers } from '../doctor/transfers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { paint } from '../render/paint.ts';
+import { colorsFor } from '../render/paint.ts';
 import { columnsOf } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
 import { plural } from '../render/units.ts';
-import { askSupervisor } from '../server/socket.ts';
+import { querySupervisor } from '../server/socket.ts';
 
 /** The column at which a finding's text begins, after its level and name. */
 const TEXT_COLUMN = 23;
@@ -51,7 +51,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     const findings = await this.#examine(socketPath(flags.socket, process.env));
     const broken = findings.find(({ level }) => level === 'broken');
     this.exitNumber = broken?.code ? EXIT_OF[broken.code] : 0;
-    this.answer({ checks: [...findings, ...underFormerNames(findings)] }, () =>
+    this.printResult({ checks: [...findings, ...underFormerNames(findings)] }, () =>
       [...findings.flatMap(lines), '', summary(findings)].join('\n'),
     );
   }
@@ -59,28 +59,28 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
   async #examine(socket: string): Promise<checks.Finding[]> {
     let status: checks.DaemonStatus;
     try {
-      status = await this.ask('status', {});
+      status = await this.rpc('status', {});
     } catch (error) {
       const problem = failed('daemon', error);
       return [...(await network(false)), ...(await server(false, this.signal)), problem];
     }
-    const cluster = this.ask('tracker_status', {});
+    const cluster = this.rpc('tracker_status', {});
     const quorum = await attempt('quorum', async () => checks.checkQuorum(await cluster));
-    const trackers = await cluster.catch(unanswered);
-    const gateway = quorum.level === 'broken' ? null : await this.ask('gateway_address', {}).catch(unanswered);
-    const ofTracker = status.tracker.connected ? await this.#askTracker(status) : [];
+    const trackers = await cluster.catch(nullOnFailure);
+    const gateway = quorum.level === 'broken' ? null : await this.rpc('gateway_address', {}).catch(nullOnFailure);
+    const ofTracker = status.tracker.connected ? await this.#checkWithTracker(status) : [];
     const hasTunnel = ofTracker.some(({ check, ok }) => check === 'tunnel' && ok);
     const listeners = {
       hasTunnel,
       daemon: status.address,
       trackers: trackers?.trackers.map(({ address }) => address) ?? [],
       gatewayUrl: gateway?.url ?? null,
-      server: await askSupervisor().catch(unanswered),
+      server: await querySupervisor().catch(nullOnFailure),
     };
     return [
       ...(await network(status.tracker.connected)),
       ...(await server(true, this.signal)),
-      await attempt('socket', () => checks.checkSocket(afterLogout(socket))),
+      await attempt('socket', () => checks.checkSocket(withSocketFallback(socket))),
       await attempt('version', () => checks.checkVersion(status)),
       await attempt('login', () => checks.checkLogin(status)),
       await attempt('tracker', () => checks.checkTracker(status)),
@@ -97,27 +97,27 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       await attempt('disk', () => checks.checkDisk(status)),
       await attempt('open files', () => checks.checkOpenFiles(status)),
       await attempt('keys', () => checks.checkKeys(status)),
-      ...checkDecoder(await this.ask('check_decoder', {}).catch(unanswered)),
+      ...checkDecoder(await this.rpc('check_decoder', {}).catch(nullOnFailure)),
       await attempt('shares', async () =>
-        checks.checkShares(withoutSyncedFiles((await this.ask('show_shares', {})).shares, await this.folders())),
+        checks.checkShares(withoutSyncedFiles((await this.rpc('show_shares', {})).shares, await this.folders())),
       ),
-      ...(await checkFolders(this.ask.bind(this)).catch((error: unknown) => [failed('folder', error)])),
+      ...(await checkFolders(this.rpc.bind(this)).catch((error: unknown) => [failed('folder', error)])),
     ];
   }
 
   async #checkReach(): Promise<checks.Finding[]> {
-    const port = this.ask('check_port', {});
-    const outside = await attempt('from outside', async () => checks.checkOutside(await port));
-    return [outside, ...(await checkTransfers(this.ask.bind(this), await port.catch(unanswered)))];
+    const port = this.rpc('check_port', {});
+    const outside = await attempt('from outside', async () => checks.checkInboundReach(await port));
+    return [outside, ...(await checkTransfers(this.rpc.bind(this), await port.catch(nullOnFailure)))];
   }
 
   /** Runs the checks that need a tracker. */
-  async #askTracker({ user_id }: checks.DaemonStatus): Promise<checks.Finding[]> {
+  async #checkWithTracker({ user_id }: checks.DaemonStatus): Promise<checks.Finding[]> {
     return [
       ...(user_id === null
         ? [] // the tracker knows only the addresses of logged-in daemons
-        : [...(await this.#checkReach()), ...checkApp(await this.ask('second_factor_status', {}).catch(unanswered))]),
-      await attempt('clock', async () => checks.checkClocks(await this.ask('check_clocks', {}))),
+        : [...(await this.#checkReach()), ...checkAuthenticator(await this.rpc('second_factor_status', {}).catch(nullOnFailure))]),
+      await attempt('clock', async () => checks.checkClocks(await this.rpc('check_clocks', {}))),
     ];
   }
 }
@@ -163,12 +163,12 @@ async function network(isTalking: boolean): Promise<checks.Finding[]> {
 }
 
 function lines({ check, level, detail, advice }: checks.Finding): string[] {
-  const { green, yellow, red } = paint(process.stdout);
+  const { green, yellow, red } = colorsFor(process.stdout);
   const colour = { good: green, warning: yellow, broken: red }[level];
-  const room = columnsOf(process.stdout) - TEXT_COLUMN;
-  const texts = [detail, ...(advice === null ? [] : [advice])].flatMap((text) => wrap(escapeForTerminal(text), room));
-  const mark = `${colour(level.padEnd(LEVEL_COLUMNS))}${check.padEnd(TEXT_COLUMN - LEVEL_COLUMNS)}`;
-  return texts.map((text, at) => `${at === 0 ? mark : ' '.repeat(TEXT_COLUMN)}${text}`);
+  const width = columnsOf(process.stdout) - TEXT_COLUMN;
+  const texts = [detail, ...(advice === null ? [] : [advice])].flatMap((text) => wrap(escapeForTerminal(text), width));
+  const label = `${colour(level.padEnd(LEVEL_COLUMNS))}${check.padEnd(TEXT_COLUMN - LEVEL_COLUMNS)}`;
+  return texts.map((text, at) => `${at === 0 ? label : ' '.repeat(TEXT_COLUMN)}${text}`);
 }
 
 function summary(findings: readonly checks.Finding[]): string {

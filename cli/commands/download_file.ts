@@ -87,7 +87,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const isInFolder = root !== undefined && pathBelow([root], destination) !== null;
     if (isInFolder && args.destination_path === undefined && version === null) {
       if (peer !== null) this.warning('A folder fetches from every member who has the file, so --peer has no effect.');
-      const answer = await downloadInPlace(this.ask.bind(this), { group_id, path, root, force, detach });
+      const answer = await downloadInPlace(this.rpc.bind(this), { group_id, path, root, force, detach });
       if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
     }
     const bar = new ProgressBar(path, json || quiet || detach);
@@ -97,7 +97,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const onEvent = (row: DownloadRow) => (progress ? this.#report(row) : bar.update(row));
     try {
       const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
-      const result = await this.ask('download_file', params, { unbounded: true, onEvent });
+      const result = await this.rpc('download_file', params, { unbounded: true, onEvent });
       bar.stop();
       if (isInFolder && pathBelow([root], result.destination) !== path) {
         this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
@@ -114,7 +114,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
         const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
         throw new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
       }
-      throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, path) : error;
+      throw isMtError(error, 'INTERRUPTED') ? stillRunningError(group_id, path) : error;
     }
   }
 
@@ -127,7 +127,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     bar: ProgressBar,
   ): Promise<'fetched' | 'none' | 'old daemon'> {
     const onEvent = (progress: TransferProgress) => bar.update(progress);
-    const fetching = this.ask('download_subdirectory', request, { unbounded: true, onEvent });
+    const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent });
     const answer = await unlessTooOld(fetching).finally(() => bar.stop());
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
     const { state, destination, files, size, warning } = answer.fetched;
@@ -151,7 +151,7 @@ function savedOf({ size, bytes_fetched = size }: { size: number; bytes_fetched?:
   return bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
 }
 
-function goesOn(group: string, file: string): MtError {
+function stillRunningError(group: string, file: string): MtError {
   return new MtError(
     'INTERRUPTED',
     'The download continues in the background',

@@ -42,7 +42,7 @@ export default class DownloadSnapshot extends BaseCommand {
     const name = requireSnapshotName(args.name);
     const directory = this.absolutePath(args.directory);
     const params = { group_id, name, directory, check: flags.check, timeout_ms: this.timeoutMs };
-    const { files, size } = await this.ask('download_snapshot', params, { unbounded: true });
+    const { files, size } = await this.rpc('download_snapshot', params, { unbounded: true });
     const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
     const text = flags.check
       ? `${escapeForTerminal(directory)} equals the snapshot ${name}`

@@ -1,6 +1,6 @@
 import { requireId } from '../../codec/ids.ts';
 import { SelectionCommand } from '../common/selection-command.ts';
-import { withNearPath } from '../input/near-paths.ts';
+import { withPathSuggestion } from '../input/near-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { freedText } from '../render/freed.ts';
 
@@ -16,11 +16,11 @@ mt pin brings them back.`;
     const { args } = await this.parseLine(Free);
     const group_id = requireId('group', args.group_id);
     const { paths } = await this.readPaths(group_id, args.path);
-    const result = await this.ask('free', { group_id, paths }, { unbounded: true }).catch(
-      withNearPath(this.ask.bind(this), group_id, paths),
+    const result = await this.rpc('free', { group_id, paths }, { unbounded: true }).catch(
+      withPathSuggestion(this.rpc.bind(this), group_id, paths),
     );
     const text = freedText(result).map(escapeForTerminal).join('\n');
     if (result.kept.length === 0) this.done(result, text);
-    else this.answer(result, () => text);
+    else this.printResult(result, () => text);
   }
 }

@@ -52,7 +52,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
       const pages: Page['events'][] = [];
       for (let cursor = after; ; ) {
         const params = { group_id, file_name, after: cursor, ...(wantsRevisions && { revisions: true }) };
-        const page = await this.ask('history', params);
+        const page = await this.rpc('history', params);
         hasUnnamed ||= page.events.some(({ files }) => files !== undefined);
         // The trackers select one file's events. Those of a directory are selected here.
         const isAll = path === '' || file_name !== null;
@@ -83,7 +83,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
         'Downloads through a link, or of the whole group as one archive, are only in the audit trail. A gateway of release 0.6.0 reports no download.',
       );
     if (!flags.follow)
-      return this.answer({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
+      return this.printResult({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
     for (;;) {
       const { events } = page;
       const lines = this.globals.json ? events.map((event) => JSON.stringify(withPath(event))) : linesOf(events);
@@ -97,11 +97,11 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
   async #explainNothing(groupId: string, path: string): Promise<void> {
     if (path === '') return this.note('Nothing has happened yet.');
     const shown = escapeForTerminal(path);
-    const context = { groupId, roots: [], ask: this.ask.bind(this), includeRemoved: true };
+    const context = { groupId, roots: [], rpc: this.rpc.bind(this), includeRemoved: true };
     if (await entryExists(path, context)) {
       return this.note(`The history that the trackers keep has no event for ${shown}.`);
     }
-    const { files } = await this.ask('list_files', { group_id: groupId });
+    const { files } = await this.rpc('list_files', { group_id: groupId });
     const paths = files.map(({ file_name }) => pathOfFileName(file_name));
     const near = didYouMean(path, [...new Set([...paths, ...paths.map(parentOf)])]);
     const advice = near ? ` Did you mean: mt history ${groupId} ${fileArgument(near)}` : '';

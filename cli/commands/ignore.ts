@@ -5,7 +5,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
-import { withoutMark } from '../../codec/text/typed-text.ts';
+import { stripBom } from '../../codec/text/typed-text.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
@@ -13,7 +13,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { isDiskPath, pathBelow } from '../input/group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { anchoredRule, liftingText, matchesText, noMatchText, withSeparators } from '../render/ignore-rules.ts';
+import { anchoredRule, ruleRemovalWarning, matchesText, noMatchText, normalizeRuleSeparators } from '../render/ignore-rules.ts';
 import { table } from '../render/table.ts';
 
 export default class Ignore extends BaseCommand {
@@ -81,13 +81,13 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     const change = remove ? { add: [], remove: patterns } : { add: patterns, remove: [] };
     const lifted = patterns.filter((rule) => rule.startsWith('!') === !remove).map((rule) => rule.replace(/^!/, ''));
     if (lifted.length > 0 && !local && !flags.yes)
-      await this.confirm([escapeForTerminal(liftingText(group_id, lifted))], 'Change the rules?');
-    const listing = await this.ask('ignore', { group_id, ...change, local });
+      await this.confirm([escapeForTerminal(ruleRemovalWarning(group_id, lifted))], 'Change the rules?');
+    const listing = await this.rpc('ignore', { group_id, ...change, local });
     const { rules } = listing;
     if (patterns.length === 0) {
       const rows = rules.map(({ pattern, source }) => [pattern, source]);
       if (listing.gitignore) this.note(`The .gitignore files in the folders of ${group_id} count as rules.`);
-      this.answer(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
+      this.printResult(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
       if (listing.gitignore) await this.#warnOfOuterGitignore(group_id);
       return;
     }
@@ -95,7 +95,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     if (remove)
       return this.done({ rules }, `Removed in ${group_id}, ${scope}: ${escapeForTerminal(patterns.join(' '))}`);
     // The rules are in force already, so a count that fails is only left out.
-    const counted = await this.ask('count_matches', { group_id, patterns }, { unbounded: true }).catch(() => null);
+    const counted = await this.rpc('count_matches', { group_id, patterns }, { unbounded: true }).catch(() => null);
     const matches = patterns.map((pattern, at) => ({ pattern, paths: counted?.counts[at] ?? null }));
     const added = matches.map(({ pattern, paths }) => pattern + matchesText(paths)).join(', ');
     this.done({ rules, matches }, `Added in ${group_id}, ${scope}: ${escapeForTerminal(added)}`);
@@ -103,7 +103,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
   }
 
   async #useGitignore(group_id: string, on: boolean): Promise<void> {
-    const { rules } = await this.ask('use_gitignore', { group_id, on });
+    const { rules } = await this.rpc('use_gitignore', { group_id, on });
     const effect = on
       ? 'count as rules now, for every member. What is in the group already stays there'
       : 'no longer count as rules. What they covered is published from this computer. On the others it waits for confirmation, unless they run 0.5.0 or older';
@@ -112,12 +112,12 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
   }
 
   async #warnOfOuterGitignore(group_id: string): Promise<void> {
-    const warning = await outerGitignoreWarning(this.ask.bind(this), group_id, null);
+    const warning = await outerGitignoreWarning(this.rpc.bind(this), group_id, null);
     if (warning) this.warning(escapeForTerminal(warning));
   }
 
   async #dropKeptGitignore(group_id: string): Promise<void> {
-    const { rules, gitignore } = await this.ask('use_gitignore', { group_id, on: false, local: true });
+    const { rules, gitignore } = await this.rpc('use_gitignore', { group_id, on: false, local: true });
     if (gitignore) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -138,7 +138,7 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     if (typed.length === 0) return [];
     const roots = await this.rootsOf(group_id);
     // A rule that exists is removed as it is written, however it would be read today.
-    const listed = isRemoval ? (await this.ask('ignore', { group_id, add: [], remove: [], local: false })).rules : [];
+    const listed = isRemoval ? (await this.rpc('ignore', { group_id, add: [], remove: [], local: false })).rules : [];
     const rules: string[] = [];
     for (const text of typed) {
       const isListed = listed.some(({ pattern }) => pattern === text.normalize('NFC'));
@@ -157,16 +157,16 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
   async #withMeantBackslashes(group_id: string, rule: string): Promise<string> {
     if (!rule.includes('\\')) return rule;
     const patterns = [rule, rule.replaceAll('\\', '/')];
-    const counted = await unlessTooOld(this.ask('count_matches', { group_id, patterns }, { unbounded: true }));
+    const counted = await unlessTooOld(this.rpc('count_matches', { group_id, patterns }, { unbounded: true }));
     const [escaped, separated] = counted?.counts ?? [];
     return !escaped && separated ? patterns[1]! : rule;
   }
 
   async #explain(group: string, typed: string): Promise<void> {
     const { path } = await this.readPath(group, typed, { outsideCode: 'INVALID_ARGUMENT' });
-    const answer = await this.ask('explain_ignore', { group_id: group, path });
+    const answer = await this.rpc('explain_ignore', { group_id: group, path });
     const verdict = `${answer.path} is ${answer.ignored ? 'ignored' : 'not ignored'}`;
-    this.answer(answer, () =>
+    this.printResult(answer, () =>
       escapeForTerminal(answer.rule === null ? `${verdict}.` : `${verdict}, by the rule: ${answer.rule}`),
     );
     if (!answer.ignored) await this.#warnOfOuterGitignore(group);
@@ -178,8 +178,8 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
  * separators.
  */
 function ruleOf(typed: string, roots: readonly string[]): string {
-  const [, negation, text] = /^(!?)(.*?)\r?$/s.exec(withoutMark(typed))!;
-  const pattern = withSeparators(text!);
+  const [, negation, text] = /^(!?)(.*?)\r?$/s.exec(stripBom(typed))!;
+  const pattern = normalizeRuleSeparators(text!);
   const isFromTop = !/^\.\.?(\/|$)/.test(pattern) && roots.some((root) => existsSync(join(root, pattern)));
   // `sub/x`, typed in the directory that has it.
   const isFromHere = /\/./.test(pattern) && existsSync(pattern);

@@ -22,7 +22,7 @@ export default class Invitations extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Invitations);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
-    const { invitations } = await this.ask('list_invitations', { group_id });
+    const { invitations } = await this.rpc('list_invitations', { group_id });
     if (invitations.length === 0) this.note('There are none. Invite somebody with: mt invite <group_id>');
     const rows = invitations.map((row) => [
       row.invitation_id,
@@ -31,7 +31,7 @@ export default class Invitations extends BaseCommand {
       formatTime(row.expires_at),
       row.user_id,
     ]);
-    this.answer({ invitations: invitations.map((row) => ({ ...row, group_ids: groupIdsOf(row) })) }, () =>
+    this.printResult({ invitations: invitations.map((row) => ({ ...row, group_ids: groupIdsOf(row) })) }, () =>
       table(['invitation', 'group', { right: 'uses left' }, 'until', { left: 'by', spare: 1 }], rows),
     );
   }

@@ -27,6 +27,6 @@ With a gateway there is also a web address, with which a person joins in a brows
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);
-    await this.invite(args, flags, (params) => this.ask('invite', params));
+    await this.invite(args, flags, (params) => this.rpc('invite', params));
   }
 }

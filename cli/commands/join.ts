@@ -6,16 +6,16 @@ import {
   extractInvitation,
   INVITATION_TEXT_LENGTH_MAX,
   isServerCode,
-  loginCodeOfAnother,
-  loginCodeOver,
+  loginCodeMismatchError,
+  loginCodeExpiredError,
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
-import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
+import { idSchema, requireId, similarUserError } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
-import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
+import { type Cluster, ownCluster, shouldSwitchCluster, restartInCluster, startDaemonFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { tryLogin } from '../common/generated-password.ts';
@@ -105,8 +105,8 @@ It starts the daemon, creates your account and makes you a member of the invitat
     const here = await this.#userHere(cluster, flags);
     const isLogin = invitation !== null && isServerCode(invitation);
     // The daemon learns the server's addresses from the code, and then refuses it as an invitation.
-    if (isLogin) await this.ask('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
-    const opened = code === null || isLogin ? null : await this.ask('open_invitation', { code });
+    if (isLogin) await this.rpc('open_invitation', { code: code! }).catch(nullOn('INVALID_INVITATION'));
+    const opened = code === null || isLogin ? null : await this.rpc('open_invitation', { code });
     const name = typedName ?? (opened?.is_login_code ? opened.user_id : undefined);
     const isHere = here !== null && (name ?? here) === here;
     if (opened?.store) return this.#joinAsStore(code!);
@@ -117,20 +117,20 @@ It starts the daemon, creates your account and makes you a member of the invitat
     else if (opened) this.#announce(opened, isHere || name !== undefined);
     const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin }, isLogin);
     const join = async (proven: Credentials | null) => {
-      if (code !== null && !isLogin) return this.ask('join', { code, user: proven });
-      if (proven) await (isLogin ? this.ask('login', proven) : this.#enter(proven, cluster));
+      if (code !== null && !isLogin) return this.rpc('join', { code, user: proven });
+      if (proven) await (isLogin ? this.rpc('login', proven) : this.#enter(proven, cluster));
       return { user_id: user?.user_id ?? here!, group_id: null };
     };
     const joined = await (user
-      ? tryLogin(this.ask.bind(this), { ...user, signal: this.signal }, (password) =>
-          this.withProof({ ...user, password }, flags.otp, join),
+      ? tryLogin(this.rpc.bind(this), { ...user, signal: this.signal }, (password) =>
+          this.withSecondFactor({ ...user, password }, flags.otp, join),
         )
       : join(null));
     const { user_id, group_id } = joined;
     const group_ids = groupIdsOf(joined);
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
     const next =
-      group_id === null ? [] : await nextFolderLines(flags.json ? null : this.ask.bind(this), group_ids, there);
+      group_id === null ? [] : await nextFolderLines(flags.json ? null : this.rpc.bind(this), group_ids, there);
     this.done(
       { ...joined, group_ids },
       group_id === null
@@ -138,20 +138,20 @@ It starts the daemon, creates your account and makes you a member of the invitat
         : `You are a member of ${listOfNames(group_ids)}, as ${user_id}. See ${group_ids.length > 1 ? `the files of ${group_id}` : 'its files'}: mt list_files ${group_id}${there}\n${next.join('\n')}`,
     );
     if (isHere && opened?.is_login_code && !opened.is_over) this.note(CODE_UNUSED);
-    if (this.#role) this.#tellRole(this.#role.url);
+    if (this.#role) this.#printOperatorRole(this.#role.url);
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
-    if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
-    await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
+    if (!flags.json) await monitorIfAtDesktop(this.rpc.bind(this), this.socket!, (text) => this.note(text));
+    await offerAtLogin({ after: 'join', flags, status: () => this.rpc('status', {}), signal: this.signal });
   }
 
   /** Logs in as the store, with a code of `mt trackerd store_code`, which needs no name or password. */
   async #joinAsStore(code: string): Promise<void> {
-    const { user_id } = await this.ask('join_as_store', { code });
+    const { user_id } = await this.rpc('join_as_store', { code });
     const text = 'This computer is the store now. Say where it keeps the groups: mt top_folder <directory>';
     this.done({ user_id, group_id: null }, text);
   }
 
-  #tellRole(url: string | null): void {
+  #printOperatorRole(url: string | null): void {
     this.note(
       "You are the server's operator. The role needs an authenticator app. Set one up with: mt second_factor on",
     );
@@ -163,7 +163,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
 
   /** Returns the suggested next command. Somebody who logs in again, as after a restore, already has groups. */
   async #nextStep(): Promise<string> {
-    const groups = this.globals.json ? [] : ((await this.ask('list_groups', {}).catch(nullOn()))?.groups ?? []);
+    const groups = this.globals.json ? [] : ((await this.rpc('list_groups', {}).catch(nullOn()))?.groups ?? []);
     const own = groups.find(({ standing }) => standing === 'owner' || standing === 'member');
     return own
       ? `Sync a group of yours with: mt sync ${own.group_id} <directory>`
@@ -172,22 +172,22 @@ It starts the daemon, creates your account and makes you a member of the invitat
 
   /** Creates the account, or logs in to the existing one. @param own the cluster whose tracker runs here. */
   async #enter({ otp, ...user }: Credentials, own: Cluster | null): Promise<void> {
-    const isOfOwn = async () => own !== null && (await this.ask('status', {})).cluster_keys?.includes(own.fingerprint);
+    const isOfOwn = async () => own !== null && (await this.rpc('status', {})).cluster_keys?.includes(own.fingerprint);
     let isCreated = true;
     try {
-      isCreated = (await this.ask('create_user', user).catch(nullOn('USER_EXISTS'))) !== null;
+      isCreated = (await this.rpc('create_user', user).catch(nullOn('USER_EXISTS'))) !== null;
     } catch (error) {
       if (!isMtError(error, 'FORBIDDEN') || !(await isOfOwn())) throw error;
       await addAccount(user, this.signal);
     }
     const byCode = async () =>
-      void (await this.ask('join', { code: await issueLoginCode(user.user_id, this.signal), user }));
+      void (await this.rpc('join', { code: await issueLoginCode(user.user_id, this.signal), user }));
     if (isCreated && (await isOfOwn())) this.#role = await makeFirstOperator(user.user_id, this.signal).catch(nullOn());
     // Log in with a code issued with the cluster key, since an authenticator app set up in such a session is valid for
     // the operator role.
     if (this.#role) return byCode();
     try {
-      await this.ask('login', { ...user, otp });
+      await this.rpc('login', { ...user, otp });
     } catch (error) {
       // Whoever has the cluster key could reset the second factor anyway.
       if (!isMtError(error, 'SECOND_FACTOR_NEEDED') || otp !== undefined || !(await isOfOwn())) throw error;
@@ -197,7 +197,7 @@ It starts the daemon, creates your account and makes you a member of the invitat
 
   /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
   #announce(opened: Opened, isNamed: boolean): void {
-    if (opened.is_over && !isNamed) throw overError();
+    if (opened.is_over && !isNamed) throw expiredError();
     this.note(`${invitationSentence(opened)}.`);
   }
 
@@ -217,14 +217,14 @@ It starts the daemon, creates your account and makes you a member of the invitat
    */
   async #userHere(cluster: Cluster | null, flags: { socket?: string | undefined; 'data-dir'?: string | undefined }) {
     const dataDir = flags['data-dir'] === undefined ? [] : ['--data-dir', flags['data-dir']];
-    const status = await this.ask('status', {}).catch(async (error: unknown) => {
+    const status = await this.rpc('status', {}).catch(async (error: unknown) => {
       if (!isMtError(error, 'DAEMON_UNREACHABLE')) throw error;
-      await startFor(cluster, ['--socket', this.socket!, ...dataDir]);
-      return this.ask('status', {});
+      await startDaemonFor(cluster, ['--socket', this.socket!, ...dataDir]);
+      return this.rpc('status', {});
     });
-    if (cluster !== null && shouldMove(status, cluster)) {
+    if (cluster !== null && shouldSwitchCluster(status, cluster)) {
       await this.stopDaemon();
-      await startElsewhere(cluster, status);
+      await restartInCluster(cluster, status);
     }
     return status.user_id;
   }
@@ -241,8 +241,8 @@ It starts the daemon, creates your account and makes you a member of the invitat
     isLogin: boolean,
   ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
-    const found = await unlessTooOld(this.ask('find_user', { user_id }));
-    if (found?.user_id === null && found.similar !== null) throw similarUserExists(user_id, found.similar);
+    const found = await unlessTooOld(this.rpc('find_user', { user_id }));
+    if (found?.user_id === null && found.similar !== null) throw similarUserError(user_id, found.similar);
     const isNew = !found?.user_id;
     if (isLogin && isNew)
       throw new MtError(
@@ -269,11 +269,11 @@ function suggestedName(): string | undefined {
  * @throws MtError INVALID_INVITATION
  */
 function requireOwnLoginCode({ user_id, is_over }: Opened, name: string | undefined, isHere: boolean): void {
-  if (name !== user_id) throw loginCodeOfAnother(user_id);
-  if (is_over && !isHere) throw loginCodeOver();
+  if (name !== user_id) throw loginCodeMismatchError(user_id);
+  if (is_over && !isHere) throw loginCodeExpiredError();
 }
 
-function overError(): MtError {
+function expiredError(): MtError {
   return new MtError(
     'INVALID_INVITATION',
     'This invitation has expired or was used up',

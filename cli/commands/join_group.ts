@@ -20,7 +20,7 @@ export default class JoinGroup extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(JoinGroup);
     const group_id = requireId('group', args.group_id);
-    await this.ask('join_group', { group_id });
+    await this.rpc('join_group', { group_id });
     this.done({ group_id }, `Asked to join ${group_id}. Its owner can now accept you.`);
   }
 }

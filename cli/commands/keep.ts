@@ -2,12 +2,12 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { parseCount, parseRoom } from '../../codec/text/typed-size.ts';
+import { parseCount, parseQuota } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { endedLines } from '../render/top-folder.ts';
+import { replacedFolderLines } from '../render/top-folder.ts';
 import { formatSize } from '../render/units.ts';
 
 const COUNT_MAX = 999_999;
@@ -53,21 +53,21 @@ Run the command again to change a limit. With another directory it moves the fol
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Keep);
-    const kept = await this.ask('keep', {
+    const kept = await this.rpc('keep', {
       group_id: requireId('group', args.group_id),
       path: this.absolutePath(args.directory),
-      room: flags.room === undefined ? null : roomOf(flags.room),
+      room: flags.room === undefined ? null : quotaOf(flags.room),
       copies: flags.copies === undefined ? null : parseCount('--copies', flags.copies, { max: COUNT_MAX }),
       versions: flags.versions === undefined ? 0 : parseCount('--versions', flags.versions, { min: 0, max: COUNT_MAX }),
     });
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
     const text = `Keeping ${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}. See its status: mt show_kept`;
-    this.done(kept, [text, ...endedLines(kept.ended)].join('\n'));
+    this.done(kept, [text, ...replacedFolderLines(kept.ended)].join('\n'));
   }
 }
 
-function roomOf(text: string): number {
-  const room = parseRoom('--room', text);
+function quotaOf(text: string): number {
+  const room = parseQuota('--room', text);
   if (room > 0) return room;
   throw new MtError('INVALID_ARGUMENT', 'With no room, nothing can be kept', 'Leave --room out for no limit.');
 }

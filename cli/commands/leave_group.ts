@@ -1,9 +1,9 @@
 import { requireId } from '../../codec/ids.ts';
-import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { lastMemberSentence } from '../render/accounts.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 
 export default class LeaveGroup extends LeavingCommand {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.
@@ -19,20 +19,20 @@ The files that no other computer has are named, and at a terminal it asks first.
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(LeaveGroup);
     const group_id = requireId('group', args.group_id);
-    const about = this.globals.json ? null : await this.ask('list_members', { group_id }).catch(unanswered);
+    const about = this.globals.json ? null : await this.rpc('list_members', { group_id }).catch(nullOnFailure);
     const isLast = about?.members.length === 1;
     const isStored = isLast && about.stored === 'on';
     if (isStored)
       this.aboutLastCopies = 'You are its last member, so nobody can get these files from the group any more:';
-    const { user_id } = this.canAsk && !flags.yes ? await this.ask('whoami', {}) : { user_id: null };
+    const { user_id } = this.canAsk && !flags.yes ? await this.rpc('whoami', {}) : { user_id: null };
     if (user_id !== null)
       await this.confirmLeaving(
         { group_id, user_id },
         isLast ? `Leave ${group_id}, and end it?` : `Leave ${group_id}?`,
         isLast ? [lastMemberSentence(group_id)] : [],
       );
-    const { only_copies } = await this.ask('leave_group', { group_id }, { unbounded: true });
+    const { only_copies } = await this.rpc('leave_group', { group_id }, { unbounded: true });
     const ending = `${isLast ? ' The group, with its Trash and its history, has ended.' : ''}${isStored ? " The server's copy stays until its operator deletes it." : ''}`;
-    this.left({ group_id, only_copies }, `Left ${group_id}.${ending}`, { isMember: true, yes: flags.yes });
+    this.printDeparture({ group_id, only_copies }, `Left ${group_id}.${ending}`, { isMember: true, yes: flags.yes });
   }
 }

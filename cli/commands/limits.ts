@@ -22,10 +22,10 @@ A new limit applies at once, also to running transfers, and stays after a restar
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Limits);
     const warn = (sentence: string) => this.warning(sentence);
-    const limits = await this.ask('limits', {
+    const limits = await this.rpc('limits', {
       up: flags.up === undefined ? null : parseRate('--up', flags.up, warn),
       down: flags.down === undefined ? null : parseRate('--down', flags.down, warn),
     });
-    this.answer(limits, () => `up    ${formatLimit(limits.up)}\ndown  ${formatLimit(limits.down)}`);
+    this.printResult(limits, () => `up    ${formatLimit(limits.up)}\ndown  ${formatLimit(limits.down)}`);
   }
 }

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { hashLinkSecret, secretInAddress } from '../../codec/auth/link-secret.ts';
-import type { MadeLink } from '../../codec/control/link-control.ts';
+import type { CreatedLink } from '../../codec/control/link-control.ts';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import {
@@ -10,9 +10,9 @@ import {
   LINK_UPLOAD_BYTES_DEFAULT,
   LINK_UPLOAD_FILES_DEFAULT,
   LINK_UPLOAD_FILES_MAX,
-  RETIRED_MS,
+  VERSION_RETENTION_MS,
 } from '../../codec/limits.ts';
-import { parseCount, parseDays, parseRoom } from '../../codec/text/typed-size.ts';
+import { parseCount, parseDays, parseQuota } from '../../codec/text/typed-size.ts';
 import { LINE_BREAK } from '../../codec/text/typed-text.ts';
 import {
   LINK_ID_LENGTH,
@@ -36,12 +36,12 @@ import {
   describeReceived,
   describeSize,
   disclosureWarnings,
-  MAKERS,
+  LINK_MAKER_LABELS,
   reachNotes,
   withKindAndState,
 } from '../render/links.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime, plural } from '../render/units.ts';
 import { whyUnreachable } from '../server/current-status.ts';
@@ -149,14 +149,14 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       ...(flags.live && { live: true as const }),
       life_ms: parseDays('--days', days, LINK_TTL_MS_MAX),
       files_max: parseCount('--max-files', files, { max: LINK_UPLOAD_FILES_MAX }),
-      bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseRoom('--max-size', size, UPLOAD_BARE_BYTES_MIN),
+      bytes_max: size === undefined ? LINK_UPLOAD_BYTES_DEFAULT : parseQuota('--max-size', size, UPLOAD_BARE_BYTES_MIN),
     } as const;
     if (terms.bytes_max === 0) throw new MtError('INVALID_ARGUMENT', 'With --max-size 0 the link would take nothing');
     const { path } = await this.readPath(group_id, args.path, { allowTop: true });
     const password = flags['password-stdin'] ? await this.#readPassword() : null;
     const request = { group_id, path, password, ...terms, timeout_ms: this.timeoutMs };
-    const link = await this.ask('create_link', request, { unbounded: true });
-    this.answerWhole(link, link.url);
+    const link = await this.rpc('create_link', request, { unbounded: true });
+    this.printVerbatim(link, link.url);
     if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(link.url));
     const what = path === '' ? `all of ${group_id}` : escapeForTerminal(path);
     const may = {
@@ -169,7 +169,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     for (const line of await whyUnreachable(link.url)) this.warning(line);
     if (terms.mode !== 'upload') this.#disclose(link);
     this.note(`To end it sooner: mt link ${group_id} --revoke ${link.link_id}`);
-    if (terms.mode === 'fixed' && terms.life_ms > RETIRED_MS) {
+    if (terms.mode === 'fixed' && terms.life_ms > VERSION_RETENTION_MS) {
       this.warning('a file that is changed or deleted leaves this link 30 days later. --newest follows changes.');
     }
   }
@@ -189,7 +189,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     );
   }
 
-  #disclose(link: MadeLink): void {
+  #disclose(link: CreatedLink): void {
     const { files, size } = link;
     if (files === undefined || size === undefined) {
       this.warning('its files were neither listed nor kept. That needs a daemon and trackers of 0.5.0 that answer.');
@@ -200,11 +200,11 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   async #list(group_id: string): Promise<void> {
     const mayCheck = (await this.client()).protocolVersion >= PROTOCOL_SINCE.liveLinks;
     const request = { group_id, timeout_ms: this.timeoutMs, ...(mayCheck && { check: 'thorough' as const }) };
-    const { allow, ...listed } = await this.ask('list_links', request, { unbounded: true });
-    const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.ask.bind(this), group_id) : [];
+    const { allow, ...listed } = await this.rpc('list_links', request, { unbounded: true });
+    const ignored_uploads = mayCheck ? await ignoredUploadsOf(this.rpc.bind(this), group_id) : [];
     const links = listed.links.map(withKindAndState);
     if (links.length === 0) this.note(`${group_id} has no links.`);
-    if (allow !== 'members') this.note(`${MAKERS[allow]} may make links.`);
+    if (allow !== 'members') this.note(`${LINK_MAKER_LABELS[allow]} may make links.`);
     const rowOf = (link: LinkRow) => [
       link.link_id,
       escapeForTerminal(link.path || '/'),
@@ -214,7 +214,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       link.state === 'active' && describeLinkProblem(link) ? 'incomplete' : link.state!,
       describeReceived(link),
     ];
-    this.answer({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
+    this.printResult({ links, ...(ignored_uploads.length > 0 && { ignored_uploads }) }, () =>
       table(links.some(({ upload }) => upload) ? COLUMNS : COLUMNS.slice(0, -1), links.map(rowOf)),
     );
     for (const link of links) {
@@ -227,15 +227,15 @@ The link shows a file or a directory as it is now, to anybody who has its addres
   }
 
   async #revoke(group_id: string, link_id: string): Promise<void> {
-    await this.ask('revoke_link', { group_id, link_id });
+    await this.rpc('revoke_link', { group_id, link_id });
     this.done({ group_id, link_id }, `The link ${link_id} has ended.`);
   }
 
   async #extend(group_id: string, link_id: string, days: string): Promise<void> {
     const life_ms = parseDays('--days', days, LINK_TTL_MS_MAX);
-    const link = (await this.ask('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    const link = (await this.rpc('list_links', { group_id })).links.find((one) => one.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
-    const { expires_at } = await this.ask('extend_link', { group_id, link_id, life_ms });
+    const { expires_at } = await this.rpc('extend_link', { group_id, link_id, life_ms });
     this.done({ group_id, link_id, expires_at }, `The link ${link_id} now lasts until ${formatTime(expires_at)}.`);
     if (link.state === 'suspended')
       this.warning(`it is still suspended. To resume it: mt link ${group_id} --resume ${link_id}`);
@@ -244,8 +244,8 @@ The link shows a file or a directory as it is now, to anybody who has its addres
 
   async #resume(group_id: string, link_id: string, isConfirmed: boolean): Promise<void> {
     const request = { group_id, link_id, timeout_ms: this.timeoutMs };
-    const { entry, is_directory, ...shown } = await this.ask('preview_link', request, { unbounded: true });
-    const link = (await this.ask('list_links', { group_id })).links.find((one) => one.link_id === link_id);
+    const { entry, is_directory, ...shown } = await this.rpc('preview_link', request, { unbounded: true });
+    const link = (await this.rpc('list_links', { group_id })).links.find((one) => one.link_id === link_id);
     if (!link) throw noSuchLink(group_id, link_id);
     const { path } = link;
     const what =
@@ -253,7 +253,7 @@ The link shows a file or a directory as it is now, to anybody who has its addres
     const json = { group_id, link_id, path, files: shown.files, size: shown.size, hidden: shown.hidden };
     if (link.state !== 'suspended') return this.done(json, `The link ${link_id} is not suspended.`);
     if (entry === null) {
-      const advice = withCommand('Bring it back first: ', `mt restore_file ${group_id} ${quoted(path)}`);
+      const advice = withCommand('Bring it back first: ', `mt restore_file ${group_id} ${quoteForShell(path)}`);
       throw new MtError('NO_SUCH_FILE', `${group_id} has nothing at "${printable(path)}", where the link led`, advice);
     }
     const effect = link.upload ? `add files to ${what}` : `download ${what}, which is ${describeSize(shown)} now`;
@@ -262,13 +262,13 @@ The link shows a file or a directory as it is now, to anybody who has its addres
       const about = `The link of ${link.user_id} is ${describeLinkProblem(link)}. Its visitors will be able to ${effect}.`;
       await this.confirm([about, ...warnings], 'Resume it?', { mayAsk: true });
     } else for (const line of warnings) this.warning(line);
-    await this.ask('resume_link', { group_id, link_id, entry });
+    await this.rpc('resume_link', { group_id, link_id, entry });
     this.done(json, `The link ${link_id} works again. Its visitors can ${effect}.`);
   }
 
   async #allow(group_id: string, allow: LinkMakers): Promise<void> {
-    await this.ask('allow_links', { group_id, allow });
-    this.done({ group_id, allow }, `${MAKERS[allow]} may make links in ${group_id} now.`);
+    await this.rpc('allow_links', { group_id, allow });
+    this.done({ group_id, allow }, `${LINK_MAKER_LABELS[allow]} may make links in ${group_id} now.`);
   }
 }
 

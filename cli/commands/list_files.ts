@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { type FilesPage, filesIn, pageOf } from '../../codec/control/control-versions.ts';
+import { type FilesPage, fromFilesPage, toFilesPage } from '../../codec/control/control-versions.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
@@ -7,7 +7,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { withGroupPath } from '../input/group-paths.ts';
-import { Listing } from '../render/table.ts';
+import { TableBuilder } from '../render/table.ts';
 import { formatSize, formatTime, shortHash } from '../render/units.ts';
 
 const SHA1_DIGITS = 40;
@@ -41,12 +41,12 @@ A name that ends with a slash is a directory; its size is that of all files in i
     const { args, flags } = await this.parseLine(ListFiles);
     const group_id = requireId('group', args.group_id);
     const removals = flags.removed ? await this.#removals(group_id) : null;
-    const files: ReturnType<typeof filesIn> = [];
-    const listing = new Listing(removals ? [...COLUMNS, ...REMOVAL_COLUMNS] : COLUMNS);
+    const files: ReturnType<typeof fromFilesPage> = [];
+    const listing = new TableBuilder(removals ? [...COLUMNS, ...REMOVAL_COLUMNS] : COLUMNS);
     let count = 0;
     const take = (page: FilesPage) => {
       count += page.file_name.length;
-      if (flags.json) files.push(...filesIn(page));
+      if (flags.json) files.push(...fromFilesPage(page));
       else listing.add([...cellsOf(page), ...(removals ? removalCells(page, removals) : [])]);
     };
     await this.#read({ group_id, ...(flags.removed && { removed: true }) }, !flags.json, take);
@@ -55,12 +55,12 @@ A name that ends with a slash is a directory; its size is that of all files in i
       const removal = removals?.get(file.file_name);
       return removals ? { ...file, removed_by: removal?.user_id ?? null, removed_at: removal?.at ?? null } : file;
     });
-    this.answer({ files: rows }, () => listing.text());
+    this.printResult({ files: rows }, () => listing.text());
   }
 
   /** The latest removal of each name, as far back as the history goes. */
   async #removals(group_id: string): Promise<Removals> {
-    const { events } = await this.ask('history', { group_id, file_name: null, after: null });
+    const { events } = await this.rpc('history', { group_id, file_name: null, after: null });
     return new Map(events.filter(({ type }) => type === 'removed').map((event) => [event.file_name, event]));
   }
 
@@ -77,8 +77,8 @@ A name that ends with a slash is a directory; its size is that of all files in i
       ...(protocolVersion >= PROTOCOL_SINCE.packedColumns && { brief: isBrief }),
     };
     const params = { ...which, ...pages };
-    const { files } = await this.ask('list_files', params, { onEvent: take });
-    take(pageOf(files));
+    const { files } = await this.rpc('list_files', params, { onEvent: take });
+    take(toFilesPage(files));
   }
 }
 
@@ -90,7 +90,7 @@ export function howToAddFiles(groupId: string): string {
 function cellsOf({ file_name, kind, size, content_size, seeders, version, outdated, sha1 }: FilesPage): string[][] {
   const hashes = Buffer.from(sha1).toString('hex');
   return [
-    file_name.map((name, at) => pathOfFileName(name) + markOf(kind?.[at])),
+    file_name.map((name, at) => pathOfFileName(name) + kindSuffixOf(kind?.[at])),
     size.map((bytes, at) => formatSize(content_size?.[at] ?? bytes)),
     seeders.map(String),
     size.map((_, at) => `${version?.[at] ?? 1}${outdated?.[at] ? ', yours is older' : ''}`),
@@ -106,7 +106,7 @@ function removalCells({ file_name }: FilesPage, removals: Removals): string[][] 
 /**
  * Returns the suffix that shows an entry's kind. An unknown kind is spelled out, so that it is not mistaken for a file.
  */
-function markOf(kind: string | undefined): string {
+function kindSuffixOf(kind: string | undefined): string {
   if (kind === undefined) return '';
   return kind === 'directory' ? '/' : ` (${kind})`;
 }

@@ -15,7 +15,7 @@ export default class ListGroups extends BaseCommand {
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListGroups);
-    const { groups } = await this.ask('list_groups', args.part === undefined ? {} : { part: args.part });
+    const { groups } = await this.rpc('list_groups', args.part === undefined ? {} : { part: args.part });
     if (groups.length === 0) {
       this.note(
         args.part === undefined
@@ -30,7 +30,7 @@ export default class ListGroups extends BaseCommand {
       String(members),
       admin ? 'admin' : standing === 'none' ? '-' : standing,
     ]);
-    this.answer({ groups: withDisplayNames(groups) }, () =>
+    this.printResult({ groups: withDisplayNames(groups) }, () =>
       namedTable(
         ['group', { left: 'owner', spare: 1 }, { right: 'members' }, { left: 'you are', whole: true }],
         rows,

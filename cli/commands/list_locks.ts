@@ -13,8 +13,8 @@ export default class ListLocks extends BaseCommand {
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListLocks);
-    const { locks } = await this.ask('list_locks', { group_id: requireId('group', args.group_id) });
+    const { locks } = await this.rpc('list_locks', { group_id: requireId('group', args.group_id) });
     if (locks.length === 0) this.note('No file is locked.');
-    this.answer({ locks }, () => lockTable(locks));
+    this.printResult({ locks }, () => lockTable(locks));
   }
 }

@@ -13,13 +13,13 @@ export default class ListMembers extends BaseCommand {
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListMembers);
-    const { members } = await this.ask('list_members', { group_id: requireId('group', args.group_id) });
+    const { members } = await this.rpc('list_members', { group_id: requireId('group', args.group_id) });
     const rows = members.map((member) => [
       member.user_id,
       member.role ?? (member.owner ? 'owner' : 'member'),
       member.online ? 'online' : 'offline',
     ]);
-    this.answer({ members: withDisplayNames(members) }, () =>
+    this.printResult({ members: withDisplayNames(members) }, () =>
       namedTable(['user', { left: 'role', whole: true }, { left: 'state', whole: true }], rows, members),
     );
   }

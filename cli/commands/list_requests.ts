@@ -18,10 +18,10 @@ export default class ListRequests extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListRequests);
     const one = args.group_id === undefined ? {} : { group_id: requireId('group', args.group_id) };
-    const { requests } = await this.ask('list_requests', one);
+    const { requests } = await this.rpc('list_requests', one);
     if (requests.length === 0) this.note('There are no requests.');
     const rows = requests.map(({ group_id, user_id, at }) => [group_id ?? args.group_id!, user_id, formatTime(at)]);
-    this.answer({ requests: withDisplayNames(requests) }, () =>
+    this.printResult({ requests: withDisplayNames(requests) }, () =>
       namedTable(['group', 'user', { left: 'asked at', whole: true }], rows, requests),
     );
   }

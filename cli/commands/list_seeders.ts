@@ -16,7 +16,7 @@ export default class ListSeeders extends BaseCommand {
     const { args } = await this.parseLine(ListSeeders);
     const group_id = requireId('group', args.group_id);
     const { path, fileName } = await this.readPath(group_id, args.file_name);
-    const { seeders } = await this.ask('list_seeders', { group_id, file_name: fileName });
+    const { seeders } = await this.rpc('list_seeders', { group_id, file_name: fileName });
     if (seeders.length === 0) this.note(`Nobody who has ${escapeForTerminal(path)} is online.`);
     else if (!args.file_name.startsWith(path)) this.note(`Who can send ${escapeForTerminal(path)}:`);
     const rows = seeders.map((seeder) => [
@@ -25,7 +25,7 @@ export default class ListSeeders extends BaseCommand {
       seeder.complete ? 'complete' : 'partly',
       seeder.open === false ? 'dials you when asked' : seeder.open ? 'directly' : '',
     ]);
-    this.answer({ seeders }, () =>
+    this.printResult({ seeders }, () =>
       table(['user', { right: 'pieces' }, { left: 'has it', whole: true }, 'reached'], rows),
     );
   }

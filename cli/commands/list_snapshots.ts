@@ -16,7 +16,7 @@ export default class ListSnapshots extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListSnapshots);
     const group_id = requireId('group', args.group_id);
-    const { snapshots } = await this.ask(
+    const { snapshots } = await this.rpc(
       'list_snapshots',
       { group_id, timeout_ms: this.timeoutMs },
       { unbounded: true },
@@ -26,7 +26,7 @@ export default class ListSnapshots extends BaseCommand {
     const rows = snapshots.map(({ name, files, size, copies, at, user_id, sha256 }) => {
       return [name, String(files), formatSize(size), String(copies), formatTime(at), user_id, shortHash(sha256)];
     });
-    this.answer({ snapshots }, () => table(columns, rows));
+    this.printResult({ snapshots }, () => table(columns, rows));
     for (const { name, unavailable } of snapshots) {
       if (unavailable > 0) this.warning(`No computer has ${plural(unavailable, 'file')} of ${name}.`);
     }

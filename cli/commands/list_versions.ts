@@ -19,7 +19,7 @@ For each version it shows the publisher and how many computers have it. As long 
     const { args } = await this.parseLine(ListVersions);
     const group_id = requireId('group', args.group_id);
     const { path, fileName } = await this.readPath(group_id, args.file_name, { includeRemoved: true });
-    const { versions } = await this.ask('list_versions', { group_id, file_name: fileName });
+    const { versions } = await this.rpc('list_versions', { group_id, file_name: fileName });
     if (!args.file_name.startsWith(path)) this.note(`The versions of ${escapeForTerminal(path)}:`);
     const rows = versions.map((row) => [
       String(row.version),
@@ -29,6 +29,6 @@ For each version it shows the publisher and how many computers have it. As long 
       String(row.copies),
     ]);
     const columns = [{ right: 'version' }, { right: 'size' }, 'published by', 'at', { right: 'copies' }];
-    this.answer({ versions }, () => table(columns, rows));
+    this.printResult({ versions }, () => table(columns, rows));
   }
 }

@@ -26,19 +26,19 @@ It returns once you hold the lock and the newest version is in this computer's f
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Lock);
-    const life_ms = lifeOf(flags.hours);
+    const life_ms = parseTtl(flags.hours);
     const request = await this.lockRequest(args);
     const unbounded = request.timeout_ms === undefined;
-    const { is_here, ...lock } = await this.ask('lock', { ...request, life_ms }, { unbounded });
+    const { is_here, ...lock } = await this.rpc('lock', { ...request, life_ms }, { unbounded });
     this.done(lock, `You have locked ${escapeForTerminal(request.path)} until ${formatTime(lock.expires_at)}.`);
     if (!is_here)
       this.warning('no folder on this computer syncs the file. Download its newest version before you edit it.');
   }
 }
 
-function lifeOf(hours: string): number {
-  const lifeMs = /^\d*\.?\d+$/.test(hours) ? Math.round(Number(hours) * HOUR_MS) : 0;
-  if (lifeMs >= 1 && lifeMs <= LOCK_HOURS_MAX * HOUR_MS) return lifeMs;
+function parseTtl(hours: string): number {
+  const ttlMs = /^\d*\.?\d+$/.test(hours) ? Math.round(Number(hours) * HOUR_MS) : 0;
+  if (ttlMs >= 1 && ttlMs <= LOCK_HOURS_MAX * HOUR_MS) return ttlMs;
   throw new MtError(
     'INVALID_ARGUMENT',
     `--hours takes a number above 0 and up to ${LOCK_HOURS_MAX}, not "${printable(hours)}"`,

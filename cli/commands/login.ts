@@ -6,7 +6,7 @@ import { OtpCommand } from '../common/otp-command.ts';
 import { passwordArg, userArg } from '../input/arguments.ts';
 import { otpFlag } from '../input/otp.ts';
 import { readPassword } from '../input/passwords.ts';
-import { waitingRequests } from '../render/units.ts';
+import { describePendingRequests } from '../render/units.ts';
 
 export default class Login extends OtpCommand {
   static override description = `Logs in on this computer. Everything that you shared from here before is shared again.
@@ -44,12 +44,12 @@ You are asked for your password, and on a new computer for your second factor, i
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0 } = await tryLogin(this.ask.bind(this), { user_id, password, signal: this.signal }, (text) =>
-      this.withProof({ user_id, password: text }, flags.otp, async (user) =>
-        user ? this.ask('login', user) : { requests: 0 },
+    const { requests = 0 } = await tryLogin(this.rpc.bind(this), { user_id, password, signal: this.signal }, (text) =>
+      this.withSecondFactor({ user_id, password: text }, flags.otp, async (user) =>
+        user ? this.rpc('login', user) : { requests: 0 },
       ),
     );
     this.done({ user_id }, `Logged in as ${user_id}.`);
-    if (requests > 0) this.note(waitingRequests(requests));
+    if (requests > 0) this.note(describePendingRequests(requests));
   }
 }

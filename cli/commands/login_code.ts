@@ -17,10 +17,10 @@ There you type mt join <code> or open its web address, and give your password. I
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(LoginCode);
-    const made = await this.ask('login_code', {});
+    const made = await this.rpc('login_code', {});
     const { code, url, expires_at } = made;
     // Scripts read the code from stdout, so the address goes to stderr.
-    this.answerWhole(made, code);
+    this.printVerbatim(made, code);
     if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(url ?? code));
     this.note(`It works once, until ${formatTime(expires_at)}. On the other computer, type: mt join <code>`);
     if (url === null || flags.json || flags.quiet) return;

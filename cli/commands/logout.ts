@@ -11,7 +11,7 @@ It stops sharing your files. When you log in again, it shares them again.`;
 
   override async run(): Promise<void> {
     await this.parseLine(Logout);
-    await this.ask('logout', {});
+    await this.rpc('logout', {});
     this.done({}, 'Logged out.');
   }
 }

@@ -7,7 +7,7 @@ import { pagesOf } from '../../codec/pages.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { optionalPathArg } from '../input/arguments.ts';
-import { withNearPath } from '../input/near-paths.ts';
+import { withPathSuggestion } from '../input/near-paths.ts';
 import { formatSize } from '../render/numbers.ts';
 import { lastNameOf } from '../render/paths.ts';
 import { table } from '../render/table.ts';
@@ -60,10 +60,10 @@ Without a group it is short for mt list_groups. A group without a path shows its
     const { path } = await this.readPath(group_id, typed, { allowTop: true });
     const entries: SizeRow[] = [];
     const read = (cursor: ListCursor | null) =>
-      this.ask('list_sizes', { group_id, path, cursor }).catch(withNearPath(this.ask.bind(this), group_id, [path]));
+      this.rpc('list_sizes', { group_id, path, cursor }).catch(withPathSuggestion(this.rpc.bind(this), group_id, [path]));
     for await (const page of pagesOf(read)) for (const entry of page.entries) entries.push(entry);
     if (entries.length === 0) this.note(path === '' ? howToAddFiles(group_id) : 'It is empty.');
-    this.answer({ entries }, () => table(COLUMNS, entries.map(cellsOf)));
+    this.printResult({ entries }, () => table(COLUMNS, entries.map(cellsOf)));
   }
 }
 

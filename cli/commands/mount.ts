@@ -7,7 +7,7 @@ import { DaemonClient } from '../client/daemon-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import type { LoopbackServer } from '../read/loopback-server.ts';
-import { type MountPoint, OWN_SOURCE, prepareMountPoint } from '../read/mount-point.ts';
+import { type MountPoint, MOUNT_SOURCE_NAME, prepareMountPoint } from '../read/mount-point.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
 import { PinnedTree } from '../read/pinned-tree.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
@@ -42,8 +42,8 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
     const { args, flags } = await this.parseLine(Mount);
     const groupId = requireId('group', args.group_id);
     const place = args.directory === undefined ? null : this.#placeOf(args.directory);
-    const revision = await applyTreeFlags(groupId, flags, this.ask.bind(this));
-    await this.ask('find_path', { group_id: groupId, path: '', revision });
+    const revision = await applyTreeFlags(groupId, flags, this.rpc.bind(this));
+    await this.rpc('find_path', { group_id: groupId, path: '', revision });
     const point = place === null ? null : await prepareMountPoint(place, { client, folders: await this.folders() });
     const { LoopbackServer } = await import('../read/loopback-server.ts');
     const server = await LoopbackServer.start((error) => this.#warnOf(error));
@@ -56,7 +56,7 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
       const what = revision === null ? groupId : `${groupId}, as it was at r${revision},`;
       const directory = drive && point!.path;
       const json = { url, group_id: groupId, directory, revision };
-      if (directory === null) this.answerWhole(json, url);
+      if (directory === null) this.printVerbatim(json, url);
       else this.done(json, `${what} is mounted read-only at ${escapeForTerminal(directory)}.`);
       this.note(drive ? 'Press Ctrl-C to unmount it.' : `${what} is at this WebDAV address until you press Ctrl-C.`);
       const error = await Promise.race([this.#interruption(), ...(drive ? [drive.ended] : [])]);
@@ -96,8 +96,8 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
       this.warning(`Nothing is mounted at ${escapeForTerminal(path)}. ${advice}`);
       return null;
     }
-    const url = server.add(openPaths && !isFixed ? new PinnedTree(tree, () => openPaths(path)) : tree, OWN_SOURCE);
-    return await client.mount({ url, path, source: OWN_SOURCE, label: groupId, isFixed, signal: this.signal });
+    const url = server.add(openPaths && !isFixed ? new PinnedTree(tree, () => openPaths(path)) : tree, MOUNT_SOURCE_NAME);
+    return await client.mount({ url, path, source: MOUNT_SOURCE_NAME, label: groupId, isFixed, signal: this.signal });
   }
 
   #interruption(): Promise<null> {

@@ -15,7 +15,7 @@ export default class PauseDownload extends BaseCommand {
     const { args } = await this.parseLine(PauseDownload);
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    await this.ask('pause_download', { group_id, file_name });
+    await this.rpc('pause_download', { group_id, file_name });
     this.done({ group_id, file_name }, `Paused. Continue with: mt resume_download ${group_id} ${fileArgument(path)}`);
   }
 }

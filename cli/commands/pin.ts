@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
 import { SelectionCommand } from '../common/selection-command.ts';
-import { withNearPath } from '../input/near-paths.ts';
+import { withPathSuggestion } from '../input/near-paths.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
 export default class Pin extends SelectionCommand {
@@ -19,8 +19,8 @@ It adds them to the folder's selection, leaves the rest of it alone, and waits u
     const group_id = requireId('group', args.group_id);
     const { paths, shown } = await this.readPaths(group_id, args.path);
     const pin = (detach: boolean) =>
-      this.ask('pin', { group_id, paths, detach }, { unbounded: true }).catch(
-        withNearPath(this.ask.bind(this), group_id, paths),
+      this.rpc('pin', { group_id, paths, detach }, { unbounded: true }).catch(
+        withPathSuggestion(this.rpc.bind(this), group_id, paths),
       );
     if (process.stderr.isTTY && !flags.detach) {
       const { missing } = await pin(true);

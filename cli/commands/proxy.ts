@@ -27,8 +27,8 @@ The setting applies at once, and stays after a restart. A daemon that starts wit
     const { address } = args;
     if (address === undefined) {
       if (flags.user !== undefined) throw new MtError('USAGE', '--user needs the address too', EXAMPLE);
-      const state = await this.ask('show_proxy', {});
-      return this.answer(state, () => describe(state));
+      const state = await this.rpc('show_proxy', {});
+      return this.printResult(state, () => describe(state));
     }
     if (address.includes('@'))
       throw new MtError('INVALID_ARGUMENT', 'Other users of this computer can read a password in an address', EXAMPLE);
@@ -37,7 +37,7 @@ The setting applies at once, and stays after a restart. A daemon that starts wit
       flags.user === undefined
         ? null
         : { user: flags.user, password: (await readPassword('Password at the proxy: ', source)).text };
-    const state = await this.ask('set_proxy', { address: /^\s*(off|none)\s*$/i.test(address) ? '' : address, login });
+    const state = await this.rpc('set_proxy', { address: /^\s*(off|none)\s*$/i.test(address) ? '' : address, login });
     this.done(state, describe(state));
   }
 }

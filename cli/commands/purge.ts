@@ -1,13 +1,13 @@
 import * as Flags from '@oclif/core/flags';
-import type { Purged } from '../../codec/control/purge-api.ts';
+import type { PurgeResult } from '../../codec/control/purge-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { showsWhole } from '../render/screen.ts';
+import { isFullOutput } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
 import { hasDocument } from '../server/files.ts';
 
@@ -46,18 +46,18 @@ Content that another path still uses stays, and is named. So do copies outside t
     const request = { group_id, path, timeout_ms: this.timeoutMs };
     const target = `${escapeForTerminal(path)} from ${group_id}`;
     // A rule for directories matches only a path below a directory that no longer exists.
-    const { rule: ignored_by } = await this.ask('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
+    const { rule: ignored_by } = await this.rpc('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
     let shown: readonly string[] = [];
     if (!flags.yes) {
-      const preview = await this.ask('preview_purge', request, { unbounded: true });
+      const preview = await this.rpc('preview_purge', request, { unbounded: true });
       const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
       if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
       shown = remainsOf(preview, ignored_by);
       await this.confirm([`${effect}.`, ...shown], 'Purge it?', { mayAsk: true });
     }
-    const purged = await this.ask('purge', request, { unbounded: true });
+    const purged = await this.rpc('purge', request, { unbounded: true });
     const remains = remainsOf(purged, ignored_by);
-    const about = await this.ask('list_members', { group_id }).catch(unanswered);
+    const about = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
     const lines = [
       `Purged ${target}: ${amountOf(purged)}.`,
       ...(remains.join() === shown.join() ? [] : remains),
@@ -73,16 +73,16 @@ Content that another path still uses stays, and is named. So do copies outside t
     const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
     const json = { group_id, path, ...purged, ignored_by };
     if (isComplete) this.done(json, lines.join('\n'));
-    else this.answer(json, () => lines.join('\n'));
+    else this.printResult(json, () => lines.join('\n'));
   }
 }
 
-function amountOf({ files, versions }: Purged): string {
+function amountOf({ files, versions }: PurgeResult): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf({ kept, bundles, waiting, older }: Purged, rule: string | null): string[] {
-  const names = (computers: Purged['older']) =>
+function remainsOf({ kept, bundles, waiting, older }: PurgeResult, rule: string | null): string[] {
+  const names = (computers: PurgeResult['older']) =>
     computers.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
   return [
     ...section(
@@ -109,7 +109,7 @@ function remainsOf({ kept, bundles, waiting, older }: Purged, rule: string | nul
 }
 
 function section(title: string, lines: readonly string[]): string[] {
-  const shown = showsWhole() ? lines : lines.slice(0, LISTED_MAX);
+  const shown = isFullOutput() ? lines : lines.slice(0, LISTED_MAX);
   const more = shown.length < lines.length ? [`  and ${lines.length - shown.length} more`] : [];
   return lines.length === 0 ? [] : [title, ...shown.map((line) => `  ${escapeForTerminal(line)}`), ...more];
 }

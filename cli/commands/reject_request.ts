@@ -15,7 +15,7 @@ export default class RejectRequest extends BaseCommand {
     const { args } = await this.parseLine(RejectRequest);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    await this.ask('reject_request', { group_id, user_id });
+    await this.rpc('reject_request', { group_id, user_id });
     this.done({ group_id, user_id }, `Rejected the request of ${user_id}.`);
   }
 }

@@ -35,7 +35,7 @@ The daemon reads the file once. If its content is the same, it is shared from it
     const group_id = requireId('group', args.group_id);
     const { path: place, fileName: file_name } = await this.readPath(group_id, args.file_name);
     const path = this.absolutePath(args.new_path);
-    const found = await this.askWithProgress(`Reading ${place}`, 'relocate', { group_id, file_name, path });
+    const found = await this.rpcWithProgress(`Reading ${place}`, 'relocate', { group_id, file_name, path });
     this.done(found, `${escapeForTerminal(place)} is now shared from ${escapeForTerminal(found.path)}.`);
   }
 }

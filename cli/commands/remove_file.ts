@@ -37,7 +37,7 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
       );
     try {
       // Also with a slash: a directory that was shared as one item is a file to the group.
-      await this.ask('remove_file', { group_id, file_name });
+      await this.rpc('remove_file', { group_id, file_name });
       report({}, path, path);
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE') || !(await this.#isDirectory(group_id, path))) throw error;
@@ -49,14 +49,14 @@ It leaves the folders of those who keep or sync the group. Ignored files and oth
         throw new MtError('NO_SUCH_FILE', `"${path}" is a directory in ${group_id}`, advice);
       }
       const request = { group_id, path, timeout_ms: this.timeoutMs };
-      const { files } = await this.ask('remove_directory', request, { unbounded: true });
+      const { files } = await this.rpc('remove_directory', request, { unbounded: true });
       report({ path, files }, `${path}/ (${plural(files, 'file')})`, `${path}/`);
     }
   }
 
   async #isDirectory(group_id: string, path: string): Promise<boolean> {
     const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-    const listed = await unlessTooOld(this.ask('list_entries', { group_id, ...query }));
+    const listed = await unlessTooOld(this.rpc('list_entries', { group_id, ...query }));
     return listed?.entries[0]?.kind === 'directory';
   }
 }

@@ -1,11 +1,11 @@
 import { requireId } from '../../codec/ids.ts';
 import { countLines, invitationLines } from '../../codec/tracker/departure-text.ts';
-import { unanswered } from '../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { lastGroupSentence } from '../render/accounts.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 
 export default class RemoveMember extends LeavingCommand {
   static override description =
@@ -30,8 +30,8 @@ The files that no other computer has are named, and at a terminal it asks first.
       ended_links = 0,
       still_in = [],
       revoked_invitations = [],
-    } = await this.ask('remove_member', { group_id, user_id }, { unbounded: true });
-    const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
+    } = await this.rpc('remove_member', { group_id, user_id }, { unbounded: true });
+    const listing = await this.rpc('list_invitations', { group_id }).catch(nullOnFailure);
     const open_invitations = listing?.invitations ?? null;
     const result = {
       group_id,
@@ -49,7 +49,7 @@ The files that no other computer has are named, and at a terminal it asks first.
       ...invitationLines(user_id, { revoked_invitations }),
       ...(still_in.length > 0 ? [`${user_id} is still in your groups: ${still_in.join(', ')}`] : []),
     ];
-    this.left(result, lines.join('\n'), { isMember: true, yes: flags.yes });
+    this.printDeparture(result, lines.join('\n'), { isMember: true, yes: flags.yes });
     const warning = openInvitationsWarning(group_id, user_id, listing);
     if (warning !== null && !this.globals.json) this.warning(warning);
     if (was_last_group && !this.globals.json) this.warning(lastGroupSentence(user_id));

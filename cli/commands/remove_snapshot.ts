@@ -26,7 +26,7 @@ export default class RemoveSnapshot extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(RemoveSnapshot);
     const params = { group_id: requireId('group', args.group_id), name: requireSnapshotName(args.name) };
-    await this.ask('remove_snapshot', params);
+    await this.rpc('remove_snapshot', params);
     this.done(params, `Removed the snapshot ${params.name} of ${params.group_id}.`);
   }
 }

@@ -5,7 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { suspendedAround } from '../common/suspended-links.ts';
+import { suspendedLinksAround } from '../common/suspended-links.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion, plural } from '../render/units.ts';
@@ -69,14 +69,14 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
       if (version === null && (await unlessTooOld(this.#restoreAll(group_id, target)))) return;
-      const { files } = version === null ? { files: [] } : await this.ask('list_files', { group_id, removed: true });
+      const { files } = version === null ? { files: [] } : await this.rpc('list_files', { group_id, removed: true });
       throw files.some(({ file_name }) => isBelow(pathOfFileName(file_name), path)) ? noVersions() : error;
     }
   }
 
   async #restoreOne(group_id: string, path: string, wanted: number | null): Promise<void> {
     const file_name = fileNameOfPath(path);
-    const { version } = await this.ask('restore_file', { group_id, file_name, version: wanted });
+    const { version } = await this.rpc('restore_file', { group_id, file_name, version: wanted });
     const isSame = version === wanted; // it may have been the newest already
     const shown = escapeForTerminal(path);
     const text = isSame
@@ -91,7 +91,7 @@ The publisher of the file, the owner and admins can do this, as long as somebody
    */
   async #restoreAll(group_id: string, { path, isDirectory }: Target): Promise<boolean> {
     const request = { group_id, path, timeout_ms: this.timeoutMs };
-    const answer = await this.ask('restore_directory', request, { unbounded: true });
+    const answer = await this.rpc('restore_directory', request, { unbounded: true });
     const { files, links, directories, refused, moved_to } = answer;
     if (moved_to !== undefined) {
       this.note(`After a rename, ${escapeForTerminal(path)} is ${escapeForTerminal(moved_to)}.`);
@@ -118,7 +118,7 @@ The publisher of the file, the owner and admins can do this, as long as somebody
   }
 
   async #report<T extends { group_id: string }>(json: T, path: string, sentence: string): Promise<void> {
-    const suspended = await suspendedAround(this.ask.bind(this), json.group_id, path);
+    const suspended = await suspendedLinksAround(this.rpc.bind(this), json.group_id, path);
     this.done({ ...json, ...suspended.json }, [sentence, ...suspended.lines].join('\n'));
   }
 }

@@ -21,7 +21,7 @@ export default class ResumeDownload extends BaseCommand {
     const { args } = await this.parseLine(ResumeDownload);
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    await this.ask('resume_download', { group_id, file_name });
+    await this.rpc('resume_download', { group_id, file_name });
     this.done(
       { group_id, file_name },
       `The download of ${escapeForTerminal(path)} continues. Watch it with: mt show_downloads --watch`,

@@ -24,7 +24,7 @@ export default class RevokeInvitation extends BaseCommand {
       const shown = invitation_id.length > 20 ? 'This' : `"${printable(invitation_id)}"`;
       throw new MtError('INVALID_ARGUMENT', `${shown} is not the id of an invitation`, 'See the ids: mt invitations');
     }
-    await this.ask('revoke_invitation', { invitation_id });
+    await this.rpc('revoke_invitation', { invitation_id });
     this.done({ invitation_id }, `Invitation ${invitation_id} has ended.`);
   }
 }

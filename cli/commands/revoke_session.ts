@@ -6,7 +6,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
-import { endedAppPasswordLines } from '../render/computers.ts';
+import { revokedAppPasswordLines } from '../render/computers.ts';
 
 export default class RevokeSession extends BaseCommand {
   static override description =
@@ -31,7 +31,7 @@ export default class RevokeSession extends BaseCommand {
         'List your sessions with: mt sessions',
       );
     }
-    const result = await this.ask('revoke_session', { session: args.session });
+    const result = await this.rpc('revoke_session', { session: args.session });
     const lines = result.only_copies
       ? ['Logged out of that computer, and retired it.', ...onlyCopiesLines(result.only_copies)]
       : [
@@ -41,7 +41,7 @@ export default class RevokeSession extends BaseCommand {
       { session: args.session, ...result },
       [
         ...lines,
-        ...endedAppPasswordLines(result.ended_app_passwords),
+        ...revokedAppPasswordLines(result.ended_app_passwords),
         ...retiredLinkLines(result.suspended_links),
       ].join('\n'),
     );

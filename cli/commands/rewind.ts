@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { hasCause } from '../../codec/causes/causes.ts';
-import type { Rewound } from '../../codec/control/rewind-api.ts';
+import type { RewindResult } from '../../codec/control/rewind-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Moment } from '../../codec/tracker/rewind-rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { suspendedAround } from '../common/suspended-links.ts';
+import { suspendedLinksAround } from '../common/suspended-links.ts';
 import { groupArg, optionalPathArg } from '../input/arguments.ts';
 import { readMoment } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -64,16 +64,16 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     if (flags.to === undefined)
       throw new MtError('USAGE', '--to is missing', `For example: mt rewind ${group_id} --to 2h`);
     const by = flags.by === undefined ? null : requireId('user', flags.by);
-    const to = await readMoment(this.ask.bind(this), group_id, flags.to);
+    const to = await readMoment(this.rpc.bind(this), group_id, flags.to);
     const request = { group_id, path: await this.#pathOf(group_id, args.path), to, by, timeout_ms: this.timeoutMs };
-    const ask = (dry_run: boolean, until: number | null) =>
-      this.ask('rewind', { ...request, dry_run, until }, { unbounded: true }).catch((error: unknown) => {
+    const rewind = (dry_run: boolean, until: number | null) =>
+      this.rpc('rewind', { ...request, dry_run, until }, { unbounded: true }).catch((error: unknown) => {
         throw 'at' in to ? withTime(error, group_id, to.at) : error;
       });
-    if (flags['dry-run']) return this.#report(request, await ask(true, null), true);
-    if (flags.yes) return this.#report(request, await ask(false, null), false);
+    if (flags['dry-run']) return this.#report(request, await rewind(true, null), true);
+    if (flags.yes) return this.#report(request, await rewind(false, null), false);
 
-    const preview = await ask(true, null);
+    const preview = await rewind(true, null);
     if (!this.isAtTerminal) {
       throw new MtError(
         'USAGE',
@@ -83,7 +83,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     }
     if (isEmpty(preview)) return this.#report(request, preview, false);
     await this.confirm([describe(request, preview, true)], 'Rewind for every member?', { mayAsk: true });
-    await this.#report(request, await ask(false, preview.undo), false);
+    await this.#report(request, await rewind(false, preview.undo), false);
   }
 
   async #pathOf(groupId: string, typed: string | undefined): Promise<string | null> {
@@ -91,8 +91,8 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     return (await this.readPath(groupId, typed, { allowTop: true, includeRemoved: true })).path || null;
   }
 
-  async #report(scope: Scope, result: Rewound, dry_run: boolean): Promise<void> {
-    const suspended = dry_run ? null : await suspendedAround(this.ask.bind(this), scope.group_id, scope.path ?? '');
+  async #report(scope: Scope, result: RewindResult, dry_run: boolean): Promise<void> {
+    const suspended = dry_run ? null : await suspendedLinksAround(this.rpc.bind(this), scope.group_id, scope.path ?? '');
     const { examples, undo, ...counts } = result;
     const json = {
       group_id: scope.group_id,
@@ -105,28 +105,28 @@ It shows what it will do and asks first. It adds new versions and erases no hist
       ...suspended?.json,
     };
     const text = [describe(scope, result, dry_run), ...(suspended?.lines ?? [])].join('\n');
-    if (dry_run || result.unavailable.length + result.skipped.length > 0) this.answer(json, () => text);
+    if (dry_run || result.unavailable.length + result.skipped.length > 0) this.printResult(json, () => text);
     else this.done(json, text);
   }
 }
 
-function isEmpty({ restored, removed, directories }: Rewound): boolean {
+function isEmpty({ restored, removed, directories }: RewindResult): boolean {
   return restored + removed + directories === 0;
 }
 
-function effectOf({ restored, removed, directories }: Rewound): string {
+function effectOf({ restored, removed, directories }: RewindResult): string {
   const ofDirectories = directories > 0 ? `, and change ${plural(directories, 'directory', 'directories')}` : '';
   return `restore ${plural(restored, 'file')} and remove ${removed}${ofDirectories}`;
 }
 
 /** Describes a rewind's target: `docs in lab to 2026-03-04 14:30:00 (r8123)`. */
-function targetOf({ group_id, path, to }: Scope, { revision }: Rewound): string {
+function targetOf({ group_id, path, to }: Scope, { revision }: RewindResult): string {
   const what = path === null ? group_id : `${escapeForTerminal(path)} in ${group_id}`;
   const name = 'at' in to ? formatTime(to.at) : 'snapshot' in to ? `the snapshot ${to.snapshot}` : null;
   return `${what} to ${name === null ? `r${revision}` : `${name} (r${revision})`}`;
 }
 
-function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
+function describe(scope: Scope, result: RewindResult, isPreview: boolean): string {
   const target = targetOf(scope, result);
   const { restored, removed, undo, history_since = null } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {

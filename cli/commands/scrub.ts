@@ -10,10 +10,10 @@ import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { optionalPathArg } from '../input/arguments.ts';
 import { groupForShortLine } from '../input/implied-group.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { facts, table } from '../render/table.ts';
+import { keyValueTable, table } from '../render/table.ts';
 import { formatDuration, formatLimit, formatSize, formatTime, percentOf, plural } from '../render/units.ts';
 
-type Answer = Result<ControlApi, 'scrub_status'>;
+type ScrubStatus = Result<ControlApi, 'scrub_status'>;
 
 export default class Scrub extends BaseCommand {
   static override description = `Checks the files here for damage, and repairs them from the group.
@@ -46,7 +46,7 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
     if (args.group_id === undefined) return this.#show(flags.all);
     if (args.file_name === undefined && !flags.all) {
       const line = { name: 'scrub', first: args.group_id, takesPath: true };
-      const implied = await groupForShortLine(line, this.ask.bind(this));
+      const implied = await groupForShortLine(line, this.rpc.bind(this));
       if (implied !== null) return this.#check(implied, args.group_id);
     }
     if (args.file_name === undefined || flags.all) {
@@ -61,9 +61,9 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
 
   async #check(group_id: string, typed: string): Promise<void> {
     const { path, fileName: file_name } = await this.readPath(group_id, typed);
-    const found = await this.askWithProgress(`Checking ${path}`, 'scrub', { group_id, file_name });
+    const found = await this.rpcWithProgress(`Checking ${path}`, 'scrub', { group_id, file_name });
     const { pieces, damaged_pieces: damaged } = found;
-    this.answer(found, () =>
+    this.printResult(found, () =>
       damaged === 0
         ? `${escapeForTerminal(path)} is undamaged (${plural(pieces, 'piece')} checked).`
         : `${damaged} of ${plural(pieces, 'piece')} ${damaged === 1 ? 'is' : 'are'} damaged. The daemon fetches good copies from other members. See how far it is with: mt show_shares`,
@@ -71,12 +71,12 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
   }
 
   async #show(start: boolean): Promise<void> {
-    const status = await this.ask('scrub_status', { start });
-    this.answer(status, () => `${facts(summary(status))}\n${files(status)}`);
+    const status = await this.rpc('scrub_status', { start });
+    this.printResult(status, () => `${keyValueTable(summary(status))}\n${files(status)}`);
   }
 }
 
-function summary({ rate, interval_ms, running, ...since }: Answer): [string, string][] {
+function summary({ rate, interval_ms, running, ...since }: ScrubStatus): [string, string][] {
   const now = running
     ? `${running.group_id} ${pathOfFileName(running.file_name)}, ${percentOf(running.bytes_done, running.size)}%`
     : 'nothing';
@@ -91,7 +91,7 @@ function summary({ rate, interval_ms, running, ...since }: Answer): [string, str
   ];
 }
 
-function files({ shares }: Answer): string {
+function files({ shares }: ScrubStatus): string {
   const rows = shares.map((share) => [
     share.group_id,
     pathOfFileName(share.file_name),

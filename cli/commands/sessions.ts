@@ -20,7 +20,7 @@ export default class Sessions extends BaseCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(Sessions);
-    const { sessions } = await this.ask('list_sessions', {});
+    const { sessions } = await this.rpc('list_sessions', {});
     const rows = sessions.map((row) => [
       row.session,
       row.address ?? '-',
@@ -28,6 +28,6 @@ export default class Sessions extends BaseCommand {
       formatTime(row.since),
       row.this_daemon ? 'this computer' : '',
     ]);
-    this.answer({ sessions }, () => table(COLUMNS, rows));
+    this.printResult({ sessions }, () => table(COLUMNS, rows));
   }
 }

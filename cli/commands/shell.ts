@@ -1,7 +1,7 @@
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { hasFlag } from '../input/arguments.ts';
-import { onlyHere, waitingRequests } from '../render/units.ts';
+import { describeOnlyHere, describePendingRequests } from '../render/units.ts';
 
 export default class Shell extends BaseCommand {
   static override description =
@@ -31,10 +31,10 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
    * Prints reminders about last copies and join requests. It ignores errors, so the prompt opens even without a daemon.
    */
   async #greet(): Promise<void> {
-    const status = await this.ask('status', {}).catch(() => null);
+    const status = await this.rpc('status', {}).catch(() => null);
     if (status === null) return;
-    const alone = onlyHere(status);
+    const alone = describeOnlyHere(status);
     if (alone !== null) this.note(alone);
-    if (status.requests > 0) this.note(waitingRequests(status.requests));
+    if (status.requests > 0) this.note(describePendingRequests(status.requests));
   }
 }

@@ -27,11 +27,11 @@ export default class ShowDownloads extends BaseCommand {
           'Programs can repeat: mt show_downloads --json',
         );
       const { watchDownloads } = await import('../render/watch.ts');
-      return watchDownloads(async () => (await this.ask('show_downloads', {})).downloads, this.signal);
+      return watchDownloads(async () => (await this.rpc('show_downloads', {})).downloads, this.signal);
     }
-    const { downloads } = await this.ask('show_downloads', {});
+    const { downloads } = await this.rpc('show_downloads', {});
     if (downloads.length === 0) this.note('There are no downloads.');
-    this.answer({ downloads: downloads.map(withPath) }, () =>
+    this.printResult({ downloads: downloads.map(withPath) }, () =>
       downloads.map((row) => downloadLine(row, columnsOf(process.stdout))).join('\n'),
     );
   }

@@ -20,7 +20,7 @@ complete: everything is here. fetching: files are being transferred. full: there
 
   override async run(): Promise<void> {
     await this.parseLine(ShowKept);
-    const { kept: all } = await this.ask('show_kept', {});
+    const { kept: all } = await this.rpc('show_kept', {});
     const synced = (await this.folders()).flatMap(({ group_id, mode }) => (mode === 'two-way' ? group_id : []));
     const kept = all.filter(({ group_id }) => !synced.includes(group_id));
     if (all.length === 0) this.note('No group is kept here. Start with: mt keep <group_id> <directory>');
@@ -31,17 +31,17 @@ complete: everything is here. fetching: files are being transferred. full: there
       group.state,
       String(group.files),
       String(group.missing),
-      roomOf(group),
+      formatUsage(group),
       group.directory,
     ]);
     const numbers = ['files', 'missing', 'room'].map((right) => ({ right }));
     const columns = ['group', { left: 'state', whole: true }, ...numbers, { left: 'directory', spare: 1 }];
-    this.answer({ kept: all }, () => [table(columns, rows), ...kept.flatMap(remarksOn)].join('\n'));
+    this.printResult({ kept: all }, () => [table(columns, rows), ...kept.flatMap(remarksOn)].join('\n'));
   }
 }
 
 /** Formats the used quota, with a common unit shown once: `12.3 of 500.0 GB`. */
-function roomOf({ used, room }: Kept): string {
+function formatUsage({ used, room }: Kept): string {
   if (room === null) return formatSize(used);
   const taken = formatSize(used);
   const all = formatSize(room);

@@ -26,7 +26,7 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ShowShares);
     const isPart = flags['only-here'];
-    const { shares } = await this.ask('show_shares', { ...(isPart && { only_here: true }) });
+    const { shares } = await this.rpc('show_shares', { ...(isPart && { only_here: true }) });
     const listed = isPart ? shares : withoutSyncedFiles(shares, await this.folders());
     const none = 'You share no files from here. Share one with: mt upload_file <path> <group_id>';
     if (shares.length === 0) this.note(isPart ? 'Somebody else has each of your files.' : none);
@@ -35,7 +35,7 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
     const notes = listed.flatMap(({ file_name, note }) =>
       note === undefined ? [] : [escapeForTerminal(`${pathOfFileName(file_name)}: ${withSlashes(note)}`)],
     );
-    this.answer({ shares: shares.map(withGroupPath) }, () =>
+    this.printResult({ shares: shares.map(withGroupPath) }, () =>
       [table(['group', 'file', { left: 'state', whole: true }, { left: 'path', spare: 1 }], rows), ...notes].join('\n'),
     );
   }

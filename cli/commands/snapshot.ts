@@ -38,7 +38,7 @@ It contains what has been published, so run mt wait first. An edit in place dest
         'Choose another name.',
       );
     }
-    const row = await this.ask('snapshot', { group_id, name, timeout_ms: this.timeoutMs }, { unbounded: true });
+    const row = await this.rpc('snapshot', { group_id, name, timeout_ms: this.timeoutMs }, { unbounded: true });
     const contents = `${plural(row.files, 'file')}, ${formatSize(row.size)}, ${plural(row.copies, 'complete copy', 'complete copies')}`;
     this.done(row, `Took the snapshot ${name} of ${group_id} at r${row.revision}: ${contents}.`);
     if (row.files > 0 && row.copies < 2) {

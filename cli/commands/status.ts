@@ -1,15 +1,15 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { foldersIfKnown } from '../client/folders.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { folderFacts } from '../render/folders.ts';
-import { facts } from '../render/table.ts';
-import { formatDuration, formatRate, onlyHere, routerSays, waitingRequests, waitingUpdates } from '../render/units.ts';
+import { keyValueTable } from '../render/table.ts';
+import { formatDuration, formatRate, describeOnlyHere, describePortMapping, describePendingRequests, describePendingUpdates } from '../render/units.ts';
 
-type Answer = Result<ControlApi, 'status'>;
+type DaemonStatus = Result<ControlApi, 'status'>;
 
 /** The timeout after which the daemon returns the gateway's last known URL. */
 const GATEWAY_MS_MAX = 1_000;
@@ -25,22 +25,22 @@ export default class Status extends BaseCommand {
     await this.parseLine(Status);
     // In parallel, since each may wait for an unresponsive tracker.
     const [status, folders, gateway] = await Promise.all([
-      this.ask('status', {}),
-      foldersIfKnown(this.ask.bind(this)),
-      this.ask('gateway_address', { timeout_ms: GATEWAY_MS_MAX }).catch(unanswered),
+      this.rpc('status', {}),
+      foldersIfKnown(this.rpc.bind(this)),
+      this.rpc('gateway_address', { timeout_ms: GATEWAY_MS_MAX }).catch(nullOnFailure),
     ]);
     if (status.version !== VERSION) {
       this.warning(
         `mt has version ${VERSION}, but the daemon has ${status.version}. Restart it: mt daemon stop, then start.`,
       );
     }
-    this.answer({ ...status, ...(gateway && { gateway_url: gateway.url }), ...(folders && { folders }) }, () =>
-      facts([...rows(status, gateway?.url ?? null), ...folderFacts(folders ?? [])]),
+    this.printResult({ ...status, ...(gateway && { gateway_url: gateway.url }), ...(folders && { folders }) }, () =>
+      keyValueTable([...rows(status, gateway?.url ?? null), ...folderFacts(folders ?? [])]),
     );
   }
 }
 
-function rows(status: Answer, gatewayUrl: string | null): [string, string][] {
+function rows(status: DaemonStatus, gatewayUrl: string | null): [string, string][] {
   const { tracker, downloads } = status;
   const lines: [string, string][] = [
     ['user', status.user_id ?? 'nobody is logged in'],
@@ -58,18 +58,18 @@ function rows(status: Answer, gatewayUrl: string | null): [string, string][] {
     ['leader', tracker.leader === null ? 'not known' : `tracker ${tracker.leader}`],
   ];
   if (gatewayUrl !== null) lines.push(['gateway', gatewayUrl]);
-  if (status.router) lines.splice(3, 0, ['router', routerSays(status.router)]);
+  if (status.router) lines.splice(3, 0, ['router', describePortMapping(status.router)]);
   if (status.listening === null)
     lines.push(['problem', `this computer does not have the address ${status.address} now`]);
   if (tracker.error) lines.push(['problem', tracker.error.message]);
-  if (tracker.outbox > 0) lines.push(['updates', waitingUpdates(tracker.outbox)]);
-  if (status.requests > 0) lines.push(['requests', waitingRequests(status.requests)]);
+  if (tracker.outbox > 0) lines.push(['updates', describePendingUpdates(tracker.outbox)]);
+  if (status.requests > 0) lines.push(['requests', describePendingRequests(status.requests)]);
   // A folder's files are not shares to its user.
   const { shares, outdated } = status.singles ?? status;
   if (shares > 0 || status.shares === 0) {
     lines.push(['shares', `${shares}${outdated ? `, ${outdated} of them with a newer version in the group` : ''}`]);
   }
-  const alone = onlyHere(status);
+  const alone = describeOnlyHere(status);
   if (alone !== null) lines.push(['copies', alone]);
   lines.push(
     [

@@ -17,7 +17,7 @@ If nobody else shares it, it leaves the group. If you had replaced a version tha
     const { args } = await this.parseLine(StopShare);
     const group_id = requireId('group', args.group_id);
     const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    await this.ask('stop_share', { group_id, file_name });
+    await this.rpc('stop_share', { group_id, file_name });
     this.done(
       { group_id, file_name },
       `Stopped sharing ${escapeForTerminal(path)} in ${group_id}. The file stays on your disk.`,

@@ -2,9 +2,10 @@ import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { copyLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
+import { onlyCopyListLines } from '../common/only-copies.ts';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 
@@ -35,14 +36,14 @@ A stored group's files and earlier versions are available while members' compute
     const { args, flags } = await this.parseLine(Store);
     const group_id = requireId('group', args.group_id);
     const changed =
-      args.choice && (await this.ask('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
-    const { stored, store_problem, was_stored, is_team } = await this.ask('list_members', { group_id });
+      args.choice && (await this.rpc('store_group', { group_id, on: args.choice === 'on', force: flags.yes }));
+    const { stored, store_problem, was_stored, is_team } = await this.rpc('list_members', { group_id });
     if (is_team === undefined) {
       const advice = withCommand('Update them, and restart the daemon: ', 'mt daemon stop', ', then mt daemon start');
       throw new MtError('PROTOCOL_VERSION', 'The trackers or the daemon are too old for a store', advice);
     }
     if (stored === undefined)
-      return this.answer(
+      return this.printResult(
         { group_id, stored: 'off' },
         () => `${group_id} is no team group, so the server does not store it.`,
       );
@@ -50,10 +51,10 @@ A stored group's files and earlier versions are available while members' compute
     const lines = [
       storedSentence(group_id, stored, store_problem),
       ...(was_stored ? ["The server's earlier copy stays until its operator deletes it."] : []),
-      ...(copies.length > 0 ? ['Only that copy has these files:', ...copyLines(copies, 'which --json names')] : []),
+      ...(copies.length > 0 ? ['Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names')] : []),
       ...(unnamed ? [`  and ${unnamed} more`] : []),
     ];
-    this.answer({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
+    this.printResult({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>
       lines.join('\n'),
     );
   }

@@ -1,18 +1,18 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { type FolderRow, SELECTED_PATHS_MAX, type Selection, type Waiting } from '../../codec/control/folder-api.ts';
-import type { Comparison, FirstSync } from '../../codec/control/preview-api.ts';
-import type { FirstFetch } from '../../codec/control/space-api.ts';
+import { type FolderRow, SELECTED_PATHS_MAX, type Selection, type WaitingEntry } from '../../codec/control/folder-api.ts';
+import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
+import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
-import { requireNotEverything } from '../input/arguments.ts';
+import { requireNotHomeOrRoot } from '../input/arguments.ts';
 import { readGroupPath } from '../input/group-paths.ts';
 import { askLine } from '../input/passwords.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
@@ -24,15 +24,15 @@ import {
   firstFetchText,
   firstSyncWarnings,
   gitignoreOffer,
-  offerText,
+  selectionOfferText,
   purgeWarnings,
 } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { confirmWarnings, guardReport } from '../render/guard.ts';
 import { describeIgnoredUploads } from '../render/links.ts';
 import { formatSize, plural } from '../render/numbers.ts';
-import { quoted } from '../render/quoted.ts';
-import { endedLines } from '../render/top-folder.ts';
+import { quoteForShell } from '../render/quoted.ts';
+import { replacedFolderLines } from '../render/top-folder.ts';
 
 interface SelectionFlags {
   readonly only?: string[] | undefined;
@@ -130,21 +130,21 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (isQuery) return await this.#show(group_id);
     if (isGuardOnly && action) {
       const shown = action === 'confirm' && this.canAsk && !flags.yes ? await this.#askToPublish(group_id) : {};
-      const guarded = await this.ask('guard', { group_id, action, ...shown }, { unbounded: true });
+      const guarded = await this.rpc('guard', { group_id, action, ...shown }, { unbounded: true });
       return this.done(guarded, guardReport(action, guarded));
     }
 
-    const path = args.directory === undefined ? null : await requireNotEverything(this.absolutePath(args.directory));
+    const path = args.directory === undefined ? null : await requireNotHomeOrRoot(this.absolutePath(args.directory));
     const typed = selects ? await this.#selectionOf(flags, group_id, path) : null;
     const first = path === null ? null : await this.#prepareFirstSync({ group_id, path, selection: typed }, flags.yes);
     const selection = first?.selection ?? typed;
-    const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
-    const guarded = action && (await this.ask('guard', { group_id, action }, { unbounded: true }));
+    const synced = await this.rpc('sync', { group_id, path, selection, paused }, { unbounded: true });
+    const guarded = action && (await this.rpc('guard', { group_id, action }, { unbounded: true }));
     const where = escapeForTerminal(synced.path);
     const verb = synced.new_sync ? 'is now' : 'is';
     const lines = [
       ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
-      ...endedLines(synced.ended),
+      ...replacedFolderLines(synced.ended),
       ...(selection === null ? [] : [`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`]),
       ...(first?.sizes ? [first.sizes] : []),
       ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
@@ -157,42 +157,42 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (path === null) return;
     await this.#explainEditRights(group_id, synced.new_sync && !flags.yes);
     const { monitorIfAtDesktop } = await import('../desktop/from-terminal.ts');
-    if (!flags.json) await monitorIfAtDesktop(this.ask.bind(this), this.socket!, (text) => this.note(text));
+    if (!flags.json) await monitorIfAtDesktop(this.rpc.bind(this), this.socket!, (text) => this.note(text));
     await offerAtLogin({
       after: 'sync',
       flags: { ...this.globals, 'no-input': flags['no-input'] || flags.yes },
-      status: () => this.ask('status', {}),
+      status: () => this.rpc('status', {}),
       signal: this.signal,
     });
   }
 
   async #dryRun(group_id: string, directory: string): Promise<void> {
-    const path = await requireNotEverything(this.absolutePath(directory));
+    const path = await requireNotHomeOrRoot(this.absolutePath(directory));
     const comparison = await this.#compare({ group_id, path, whole: true });
     const lines =
       comparison.findings.length > 0
         ? comparisonLines(group_id, comparison)
         : [`There are no files to sync in ${path}.`];
-    this.answer(comparisonJson(comparison), () => lines.map(escapeForTerminal).join('\n').trimEnd());
+    this.printResult(comparisonJson(comparison), () => lines.map(escapeForTerminal).join('\n').trimEnd());
     if (this.globals.json) for (const note of comparisonNotes(comparison)) this.warning(note);
-    this.note(escapeForTerminal(`Nothing was changed. To sync: mt sync ${group_id} ${quoted(path)}`));
+    this.note(escapeForTerminal(`Nothing was changed. To sync: mt sync ${group_id} ${quoteForShell(path)}`));
   }
 
-  #compare(request: { group_id: string; path: string; whole?: boolean }): Promise<Comparison> {
+  #compare(request: { group_id: string; path: string; whole?: boolean }): Promise<DirectoryComparison> {
     let isSilent = !this.canAsk;
     const onEvent = ({ files }: { files: number }): void => {
       if (!isSilent) this.note(`Comparing ${plural(files, 'file')} …`);
       isSilent = true;
     };
-    return this.ask('compare_directory', request, { unbounded: true, onEvent });
+    return this.rpc('compare_directory', request, { unbounded: true, onEvent });
   }
 
   /**
    * Lists the waiting files, and prompts for confirmation.
    * @returns the parameters that limit the confirmation to that list.
    */
-  async #askToPublish(group_id: string): Promise<{ only_held?: true; only_waiting?: Waiting[] }> {
-    const preview = await unlessTooOld(this.ask('preview_confirm', { group_id }, { unbounded: true }));
+  async #askToPublish(group_id: string): Promise<{ only_held?: true; only_waiting?: WaitingEntry[] }> {
+    const preview = await unlessTooOld(this.rpc('preview_confirm', { group_id }, { unbounded: true }));
     if (!preview) return {};
     await this.confirm(confirmWarnings(group_id, preview), 'Publish?');
     return { ...(preview.held && { only_held: true }), only_waiting: preview.waiting };
@@ -210,9 +210,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const { group_id, path } = request;
     const mayAsk = this.canAsk && !isConfirmed;
     if (this.globals.quiet && !mayAsk) return null;
-    const preview = await unlessTooOld(this.ask('preview_sync', { group_id, path }, { unbounded: true }));
+    const preview = await unlessTooOld(this.rpc('preview_sync', { group_id, path }, { unbounded: true }));
     if (!preview?.first) return null;
-    const fetch = await unlessTooOld(this.ask('preview_fetch', request, { unbounded: true }));
+    const fetch = await unlessTooOld(this.rpc('preview_fetch', request, { unbounded: true }));
     const selection = fetch && !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
     const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
     if (sizes && mayAsk) this.note(sizes);
@@ -232,25 +232,25 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   }
 
   /** Offers to apply the directory's .gitignore files. @returns the first sync's preview after the user's choice. */
-  async #offerGitignore(group_id: string, path: string, first: FirstSync): Promise<FirstSync | null> {
+  async #offerGitignore(group_id: string, path: string, first: FirstSyncPreview): Promise<FirstSyncPreview | null> {
     if (!first.unused_gitignore?.may_turn_on) return first;
     this.note(escapeForTerminal(gitignoreOffer(group_id, path)));
     if (!/^y(es)?$/i.test(await askLine('Set --gitignore on? (y/n)', 'y', this.signal)))
       return { ...first, unused_gitignore: undefined };
-    await this.ask('use_gitignore', { group_id, on: true });
-    return (await this.ask('preview_sync', { group_id, path }, { unbounded: true })).first;
+    await this.rpc('use_gitignore', { group_id, on: true });
+    return (await this.rpc('preview_sync', { group_id, path }, { unbounded: true })).first;
   }
 
-  async #offerSelection(group_id: string, path: string, fetch: FirstFetch, mayAsk: boolean): Promise<Selection | null> {
+  async #offerSelection(group_id: string, path: string, fetch: FirstFetchPreview, mayAsk: boolean): Promise<Selection | null> {
     const { offer } = fetch;
     const problem = firstFetchText(group_id, fetch);
     const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. mt mount reads a group without syncing it.`;
     const flags = (['only', 'skip'] as const).flatMap((flag) =>
-      (offer?.selection[flag] ?? []).map((one) => `--${flag}${one.startsWith('-') ? '=' : ' '}${quoted(one)}`),
+      (offer?.selection[flag] ?? []).map((one) => `--${flag}${one.startsWith('-') ? '=' : ' '}${quoteForShell(one)}`),
     );
-    const fitting = offer && escapeForTerminal(offerText(offer));
+    const fitting = offer && escapeForTerminal(selectionOfferText(offer));
     if (!mayAsk) {
-      const command = `mt sync ${group_id} ${quoted(path)} ${flags.join(' ')}`;
+      const command = `mt sync ${group_id} ${quoteForShell(path)} ${flags.join(' ')}`;
       this.warning(`${problem} ${fitting ? `${fitting} To sync that: ${command}` : advice}`);
       return null;
     }
@@ -265,10 +265,10 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const isUnlimited = meansNoLimit(typed);
     const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
     if (!isUnlimited && !isConfirmed) {
-      const archive = await unlessTooOld(this.ask('preview_archive', { group_id }));
+      const archive = await unlessTooOld(this.rpc('preview_archive', { group_id }));
       await this.confirm(archiveLimitWarnings(group_id, { typed, bytes }, archive), 'Set this limit?');
     }
-    await this.ask('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });
+    await this.rpc('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });
     const limit = isUnlimited
       ? 'has no limit'
       : `is limited to ${bytes === null ? 'a fifth of the disk' : formatSize(bytes)}`;
@@ -279,18 +279,18 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   }
 
   async #list(): Promise<void> {
-    const folders = (await this.ask('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
+    const folders = (await this.rpc('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
     if (folders.length === 0) this.note('No folder is synced. Start with: mt sync <group_id> <directory>');
-    const copies = this.globals.json ? [] : await Promise.all(folders.map((one) => copiesOf(this.ask.bind(this), one)));
-    this.answer({ synced: folders.map(syncedRow) }, () => folderList(folders, copies));
+    const copies = this.globals.json ? [] : await Promise.all(folders.map((one) => copiesOf(this.rpc.bind(this), one)));
+    this.printResult({ synced: folders.map(syncedRow) }, () => folderList(folders, copies));
   }
 
   async #show(group_id: string): Promise<void> {
-    const folder = await this.ask('show_folder', { group_id });
-    const copies = await copiesOf(this.ask.bind(this), folder);
+    const folder = await this.rpc('show_folder', { group_id });
+    const copies = await copiesOf(this.rpc.bind(this), folder);
     const { single_copy = null, single_holders = [] } = copies ?? {};
-    const ignored_uploads = copies ? await ignoredUploadsOf(this.ask.bind(this), group_id) : [];
-    this.answer(
+    const ignored_uploads = copies ? await ignoredUploadsOf(this.rpc.bind(this), group_id) : [];
+    this.printResult(
       { ...folder, single_copy, single_holders, ...(ignored_uploads.length > 0 && { ignored_uploads }) },
       () => folderDetails(folder, copies),
     );
@@ -299,7 +299,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   }
 
   async #warnOfOuterGitignore(group_id: string, path: string | null): Promise<void> {
-    const warning = await outerGitignoreWarning(this.ask.bind(this), group_id, path);
+    const warning = await outerGitignoreWarning(this.rpc.bind(this), group_id, path);
     if (warning) this.warning(escapeForTerminal(warning));
   }
 
@@ -308,7 +308,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
     }
     const roots = path === null ? await this.rootsOf(group) : [path];
-    const context = { groupId: group, roots, ask: this.ask.bind(this), outsideCode: 'INVALID_ARGUMENT' } as const;
+    const context = { groupId: group, roots, rpc: this.rpc.bind(this), outsideCode: 'INVALID_ARGUMENT' } as const;
     const pathsOf = async (typed: readonly string[]): Promise<string[]> => {
       const paths = new Set<string>();
       for (const one of typed) paths.add((await readGroupPath(one, context)).path);
@@ -323,7 +323,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
    */
   async #warnOfUnknown(group_id: string, { only, skip }: Selection): Promise<void> {
     for (const paths of [only, skip].filter((list) => list.length > 0)) {
-      const tree = await this.ask('list_tree', { group_id, paths, descendants: false }).catch(unanswered);
+      const tree = await this.rpc('list_tree', { group_id, paths, descendants: false }).catch(nullOnFailure);
       const unknown = paths.filter((path) => tree?.entries.every((entry) => entry.path !== path));
       if (unknown.length > 0) this.warning(`${group_id} has nothing at ${escapeForTerminal(unknown.join(', '))} yet.`);
     }
@@ -331,9 +331,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
   async #explainEditRights(group_id: string, mayAsk: boolean): Promise<void> {
     if (this.globals.json || this.globals.quiet) return;
-    const group = await this.ask('list_members', { group_id }).catch(unanswered);
+    const group = await this.rpc('list_members', { group_id }).catch(nullOnFailure);
     if (group === null || group.everyone_edits) return;
-    const { user_id } = await this.ask('whoami', {});
+    const { user_id } = await this.rpc('whoami', {});
     const owner = group.members.find((member) => member.owner)?.user_id;
     const command = `mt allow_edits ${group_id} everyone`;
     const isAdmin = group.members.some((member) => member.user_id === user_id && member.role === 'admin');
@@ -349,7 +349,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       this.canAsk &&
       /^y(es)?$/i.test(await askLine('Let every member edit every file? (y/n)', 'n', this.signal))
     ) {
-      await this.ask('allow_edits', { group_id, everyone: true });
+      await this.rpc('allow_edits', { group_id, everyone: true });
       this.note(`Every member of ${group_id} may now edit every file.`);
     } else this.note(`To let every member edit every file: ${command}`);
   }

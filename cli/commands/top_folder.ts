@@ -39,10 +39,10 @@ A group that has or had a folder on this computer is left alone. Files in the to
       ...(limit !== undefined && { ask_above: meansNoLimit(limit) ? null : parseSize('--ask-above', limit) }),
     };
     if (Object.keys(change).length === 0) {
-      const shown = await this.ask('show_top_folder', { is_current: true });
-      return this.answer(shown, () => topFolderText(shown));
+      const shown = await this.rpc('show_top_folder', { is_current: true });
+      return this.printResult(shown, () => topFolderText(shown));
     }
-    const top = await this.ask('set_top_folder', change, { unbounded: true });
+    const top = await this.rpc('set_top_folder', change, { unbounded: true });
     this.done(top, flags.off ? 'No more groups appear by themselves. Your folders keep syncing.' : topFolderText(top));
   }
 }

@@ -12,7 +12,7 @@ term, last, commit and applied are numbers of the trackers' common log. lag says
 
   override async run(): Promise<void> {
     await this.parseLine(TrackerStatus);
-    const status = await this.ask('tracker_status', {});
+    const status = await this.rpc('tracker_status', {});
     const rows = status.trackers.map((row) => [
       String(row.number),
       row.address,
@@ -24,7 +24,7 @@ term, last, commit and applied are numbers of the trackers' common log. lag says
       this.note(
         'The trackers have no leader, because too few of them reach each other. Until more are back, nothing can be changed.',
       );
-    this.answer(status, () =>
+    this.printResult(status, () =>
       table(
         [
           { right: 'tracker' },

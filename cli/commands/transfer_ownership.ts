@@ -15,7 +15,7 @@ export default class TransferOwnership extends BaseCommand {
     const { args } = await this.parseLine(TransferOwnership);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    await this.ask('transfer_ownership', { group_id, user_id });
+    await this.rpc('transfer_ownership', { group_id, user_id });
     this.done({ group_id, user_id }, `${user_id} is now the owner of ${group_id}.`);
   }
 }

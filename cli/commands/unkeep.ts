@@ -3,7 +3,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 
 export default class Unkeep extends LeavingCommand {
   static override description = `Stops keeping a group's files. No new ones are fetched.
@@ -23,20 +23,20 @@ The files that no other computer has are named, and at a terminal it asks first.
       (folder) => folder.group_id === group_id && folder.mode === 'two-way',
     );
     if (!flags.yes) await this.confirmLeaving({ group_id, user_id: null }, 'Stop keeping?');
-    const ended = await this.ask('unkeep', { group_id }, { unbounded: true });
+    const ended = await this.rpc('unkeep', { group_id }, { unbounded: true });
     const { directory } = ended;
     const what = wasSynced
       ? `The synced folder of ${group_id} no longer receives changes`
       : `${group_id} is no longer kept here`;
-    this.left(ended, `${what}. Its files stay in ${escapeForTerminal(directory)}.`, {
+    this.printDeparture(ended, `${what}. Its files stay in ${escapeForTerminal(directory)}.`, {
       isMember: false,
       yes: flags.yes,
     });
     if (this.globals.json || this.globals.quiet) return;
-    const { watches } = await this.ask('list_watches', {});
+    const { watches } = await this.rpc('list_watches', {});
     if (!watches.some((watch) => watch.group_id === group_id && watch.path === directory)) return;
     this.note(
-      `Files that you put there are still published. To stop that too: mt unwatch ${quoted(directory)} ${group_id}`,
+      `Files that you put there are still published. To stop that too: mt unwatch ${quoteForShell(directory)} ${group_id}`,
     );
   }
 }

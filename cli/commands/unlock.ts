@@ -19,7 +19,7 @@ export default class Unlock extends LockCommand {
     const { args, flags } = await this.parseLine(Unlock);
     const request = await this.lockRequest(args);
     const unbounded = request.timeout_ms === undefined;
-    const ended = await this.ask('unlock', { ...request, force: flags.force }, { unbounded });
+    const ended = await this.rpc('unlock', { ...request, force: flags.force }, { unbounded });
     this.done(
       ended,
       `${escapeForTerminal(request.path)} ${ended.user_id === null ? 'was not locked' : 'is unlocked'}.`,

@@ -19,8 +19,8 @@ The files that no other computer has are named, and at a terminal it asks first.
     const { args, flags } = await this.parseLine(Unsync);
     const group_id = requireId('group', args.group_id);
     if (!flags.yes) await this.confirmLeaving({ group_id, user_id: null }, 'Stop syncing?');
-    const ended = await this.ask('unsync', { group_id }, { unbounded: true });
+    const ended = await this.rpc('unsync', { group_id }, { unbounded: true });
     const sentence = `${group_id} is no longer synced here. Its files stay in ${escapeForTerminal(ended.path)}.`;
-    this.left(ended, sentence, { isMember: false, yes: flags.yes });
+    this.printDeparture(ended, sentence, { isMember: false, yes: flags.yes });
   }
 }

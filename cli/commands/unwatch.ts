@@ -22,7 +22,7 @@ Files that were already shared stay shared. mt stop_share ends that.`;
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Unwatch);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
-    const ended = await this.ask('unwatch', { path: this.absolutePath(args.path), group_id });
+    const ended = await this.rpc('unwatch', { path: this.absolutePath(args.path), group_id });
     this.done(ended, `Stopped watching ${escapeForTerminal(args.path)} for ${ended.group_ids.join(', ')}.`);
   }
 }

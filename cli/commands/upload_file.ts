@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
+import type { ControlApi, ShareCopyCounts } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
@@ -9,9 +9,9 @@ import { parseCount } from '../../codec/text/typed-size.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
-import { explicitGroupArg, requireOrder } from '../input/arguments.ts';
+import { explicitGroupArg, requirePathBeforeGroup } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { formatSize, shortHash, whoHasIt } from '../render/units.ts';
+import { formatSize, shortHash, describeOtherCopies } from '../render/units.ts';
 
 type Shared = Result<ControlApi, 'upload_file'>;
 
@@ -73,13 +73,13 @@ In the end it says how many others have all of it, so you know when you can clos
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(UploadFile);
-    requireOrder('upload_file', [args.path, args.group_id]);
+    requirePathBeforeGroup('upload_file', [args.path, args.group_id]);
     const path = this.absolutePath(args.path);
     requireFileName(basename(path));
     const group_id = requireId('group', args.group_id);
     const copies = flags.copies === undefined ? null : parseCount('--copies', flags.copies);
     const isNewer = flags.replace || flags.force;
-    const shared = await this.askWithProgress(`Reading ${basename(path)}`, 'upload_file', {
+    const shared = await this.rpcWithProgress(`Reading ${basename(path)}`, 'upload_file', {
       path,
       group_id,
       ...(isNewer && { replace: true, force: flags.force }),
@@ -88,24 +88,24 @@ In the end it says how many others have all of it, so you know when you can clos
     });
     if (this.globals.json) {
       const found = copies === null ? {} : { copies: (await this.#wait(shared, copies, this.timeoutMs)).copies };
-      return this.answer({ ...shared, ...found }, () => '');
+      return this.printResult({ ...shared, ...found }, () => '');
     }
     this.done(shared, sentenceOf(shared, isNewer));
-    if (copies !== null) this.done({}, whoHasIt(await this.#wait(shared, copies, this.timeoutMs)));
-    else if (!this.globals.quiet) await this.#sayWhoHasIt(shared);
+    if (copies !== null) this.done({}, describeOtherCopies(await this.#wait(shared, copies, this.timeoutMs)));
+    else if (!this.globals.quiet) await this.#printCopies(shared);
   }
 
   /** Prints who else has the file, after a short wait for keepers. Prints nothing if the daemon does not respond. */
-  async #sayWhoHasIt(shared: Shared): Promise<void> {
+  async #printCopies(shared: Shared): Promise<void> {
     const found = await this.#wait(shared, null, Math.min(this.timeoutMs, KEEPERS_MS_MAX)).catch((error: unknown) => {
       if (isMtError(error, 'INTERRUPTED')) throw error;
       return null;
     });
-    if (found) this.done({}, whoHasIt(found));
+    if (found) this.done({}, describeOtherCopies(found));
   }
 
-  #wait({ group_id, file_name }: Shared, copies: number | null, timeout_ms: number): Promise<Copies> {
-    return this.ask('wait_for_copies', { group_id, file_name, copies, timeout_ms }, { unbounded: true });
+  #wait({ group_id, file_name }: Shared, copies: number | null, timeout_ms: number): Promise<ShareCopyCounts> {
+    return this.rpc('wait_for_copies', { group_id, file_name, copies, timeout_ms }, { unbounded: true });
   }
 }
 

@@ -40,7 +40,7 @@ There is no time limit unless you give --timeout. If only a person can unblock t
     if (everyone && user_id !== null) throw new MtError('USAGE', '--for and --everyone cannot be combined');
     const unbounded = !hasFlag(this.argv, '--timeout');
     const params = { group_id, user_id, everyone, timeout_ms: unbounded ? undefined : this.timeoutMs };
-    const reached = await this.ask('wait_for_folder', params, { unbounded });
+    const reached = await this.rpc('wait_for_folder', params, { unbounded });
     const where = everyone ? 'on every computer' : user_id === null ? 'here' : `here and for ${user_id}`;
     this.done(reached, `${group_id} is up to date ${where} (revision ${reached.revision}).`);
   }

@@ -4,9 +4,9 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
-import { requireNotEverything, requireOrder } from '../input/arguments.ts';
+import { requireNotHomeOrRoot, requirePathBeforeGroup } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 
 export default class Watch extends BaseCommand {
@@ -35,21 +35,21 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
     const { args, flags } = await this.parseLine(Watch);
     if (args.path === undefined) return await this.#list();
     if (args.group_id === undefined) {
-      throw new MtError('USAGE', 'watch needs <group_id>', `For example: mt watch ${quoted(args.path)} lab`);
+      throw new MtError('USAGE', 'watch needs <group_id>', `For example: mt watch ${quoteForShell(args.path)} lab`);
     }
-    requireOrder('watch', [args.path, args.group_id]);
+    requirePathBeforeGroup('watch', [args.path, args.group_id]);
     const params = { path: this.absolutePath(args.path), group_id: requireId('group', args.group_id) };
     const { subdirectories } = flags;
-    if (subdirectories) await requireNotEverything(params.path);
+    if (subdirectories) await requireNotHomeOrRoot(params.path);
     // The daemon counts the files first, which takes a while on a slow disk.
-    const watch = await this.ask('watch', { ...params, subdirectories }, { unbounded: true });
+    const watch = await this.rpc('watch', { ...params, subdirectories }, { unbounded: true });
     const how = watch.new_watch ? 'Watching' : 'Already watching';
     const what = `${escapeForTerminal(watch.path)}${withSubdirectories(watch.subdirectories)}`;
     this.done(watch, `${how} ${what} for ${watch.group_id}. See its state with: mt watch`);
   }
 
   async #list(): Promise<void> {
-    const { watches } = await this.ask('list_watches', {});
+    const { watches } = await this.rpc('list_watches', {});
     if (watches.length === 0) this.note('No directory is watched. Start with: mt watch <path> <group_id>');
     const rows = watches.map((watch) => [
       watch.group_id,
@@ -65,7 +65,7 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
       ...notes.map((note) => `${escapeForTerminal(path)}: ${escapeForTerminal(note)}`),
       ...failed.map(({ file, message }) => `${escapeForTerminal(file)}: ${escapeForTerminal(message)}`),
     ]);
-    this.answer({ watches }, () => [table(['group', ...counts, 'directory'], rows), ...problems].join('\n'));
+    this.printResult({ watches }, () => [table(['group', ...counts, 'directory'], rows), ...problems].join('\n'));
   }
 }
 

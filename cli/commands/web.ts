@@ -2,7 +2,7 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import { stateDir } from '../../codec/system/base/places.ts';
 import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
@@ -10,7 +10,7 @@ import { enterDirectory } from '../../codec/system/process/working-directory.ts'
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
-import type { KeptPage } from '../desktop/address/always.ts';
+import type { PermanentPage } from '../desktop/address/always.ts';
 import type { Monitor } from '../desktop/monitor.ts';
 import type { RunningPage } from '../desktop/web/server.ts';
 
@@ -41,10 +41,10 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
-    const { isOpen, readKept, withStartLock } = await import('../desktop/address/always.ts');
+    const { isPageRunning: isOpen, readPermanentPage: readKept, withStartLock } = await import('../desktop/address/always.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const ended = new AbortController();
-    const findOrStart = async (): Promise<KeptPage | RunningPage> => {
+    const findOrStart = async (): Promise<PermanentPage | RunningPage> => {
       const kept = flags.port === undefined && flags.host === undefined ? readKept(socket) : null;
       return kept && (await isOpen(kept)) ? kept : await this.#start(flags, () => ended.abort());
     };
@@ -67,22 +67,22 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
 
   /** Starts the daemon and the page in the background, for the menu entry or a double-click. */
   async #launch(inBrowser: boolean): Promise<void> {
-    const { launchUrlOf, readKept, startWithDaemon } = await import('../desktop/address/always.ts');
+    const { launchUrlOf, readPermanentPage: readKept, startPageWithDaemon: startWithDaemon } = await import('../desktop/address/always.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
     // The daemon may be running already, or not be set up yet. The page shows which, and how to go on.
     await startDaemon(['--socket', socket]).catch(() => {});
     const url = await startWithDaemon(socket);
     // A launcher sends the output to the system's log, and the address contains the page's key.
-    if (this.globals.json || process.stdout.isTTY) this.answerWhole({ url }, url);
+    if (this.globals.json || process.stdout.isTTY) this.printVerbatim({ url }, url);
     const launchUrl = inBrowser ? await launchUrlOf(readKept(socket)!) : null;
     if (launchUrl !== null) openBrowser(launchUrl);
   }
 
   async #show(page: { readonly port: number; readonly key: string }, inBrowser: boolean): Promise<void> {
-    const { launchUrlOf, urlOf } = await import('../desktop/address/always.ts');
+    const { launchUrlOf, pageUrlOf: urlOf } = await import('../desktop/address/always.ts');
     const url = urlOf(page);
-    this.answerWhole({ url }, url);
+    this.printVerbatim({ url }, url);
     if (!inBrowser || this.globals.json || !process.stdout.isTTY) return;
     const launchUrl = await launchUrlOf(page);
     if (launchUrl !== null) openBrowser(launchUrl);
@@ -92,7 +92,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     flags: { port?: string | undefined; host?: string | undefined; always: boolean },
     onClose: () => void,
   ): Promise<RunningPage> {
-    const { keep, newKey, readKept } = await import('../desktop/address/always.ts');
+    const { savePermanentPage: keep, generatePageKey: newKey, readPermanentPage: readKept } = await import('../desktop/address/always.ts');
     const { startPage } = await import('../desktop/web/server.ts');
     const { DaemonClient } = await import('../client/daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);
@@ -136,7 +136,7 @@ function enterOwnDirectory(): () => void {
 
 /** The directory of the built page, relative to this program. The single executable embeds the page instead. */
 function builtFiles(): string {
-  if (IS_SINGLE) return '';
+  if (IS_SINGLE_EXECUTABLE) return '';
   return join(dirname(realpathSync(process.argv[1]!)), '..', '..', 'dist', 'web');
 }
 

@@ -10,8 +10,8 @@ export default class Whoami extends BaseCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(Whoami);
-    const { user_id } = await this.ask('whoami', {});
+    const { user_id } = await this.rpc('whoami', {});
     if (user_id === null) this.note(`Nobody is logged in. ${HOW_TO_LOG_IN.text}`);
-    this.answer({ user_id }, () => user_id ?? '');
+    this.printResult({ user_id }, () => user_id ?? '');
   }
 }

@@ -3,7 +3,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMtError } from '../../codec/errors.ts';
-import { defaultPeerDir, lastingSocket, runtimeSocket, stateDir } from '../../codec/system/base/places.ts';
+import { defaultPeerDir, dataDirSocket, runtimeSocket, stateDir } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import {
   autostartName,
@@ -119,5 +119,5 @@ export function loginEntryName(socket: string): string {
 }
 
 function isUsual(socket: string): boolean {
-  return socket === runtimeSocket(process.env) || socket === lastingSocket(process.env);
+  return socket === runtimeSocket(process.env) || socket === dataDirSocket(process.env);
 }

@@ -22,7 +22,7 @@ import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../input/argument
 import { type GroupPath, type PathOptions, readGroupPath } from '../input/group-paths.ts';
 import { withSlashes } from '../render/paths.ts';
 import type { TransferProgress } from '../render/progress.ts';
-import { print, showWhole } from '../render/screen.ts';
+import { print, setFullOutput } from '../render/screen.ts';
 import { parseTimeout } from '../render/units.ts';
 
 export interface BaseFlags {
@@ -35,7 +35,7 @@ export interface BaseFlags {
 }
 
 /** The task under which the help lists a command (command-table.ts). */
-export type Subject = 'ACCOUNT' | 'FOLDERS' | 'UNDO' | 'GROUPS' | 'ONE_WAY' | 'FILES' | 'STATE';
+export type HelpSection = 'ACCOUNT' | 'FOLDERS' | 'UNDO' | 'GROUPS' | 'ONE_WAY' | 'FILES' | 'STATE';
 
 /** One of our oclif command classes, with the fields that the help and the shell read. */
 export interface MtCommandClass {
@@ -45,7 +45,7 @@ export interface MtCommandClass {
   flags: Interfaces.FlagInput;
   examples?: Command.Example[];
   aliases: string[];
-  subject: Subject;
+  subject: HelpSection;
   hidden: boolean;
   actions: readonly string[];
   defaultAction: string | undefined;
@@ -86,7 +86,7 @@ export abstract class BaseCommand extends Command {
   };
   static override flags: Interfaces.FlagInput = {};
   static override hidden = false;
-  static subject: Subject;
+  static subject: HelpSection;
   static errors: readonly ErrorCode[] = [];
   /** A `ParentCommand`'s subcommands: the files in its directory, in the order of the help. */
   static actions: readonly string[] = [];
@@ -145,7 +145,7 @@ export abstract class BaseCommand extends Command {
     }
     this.#globals = flags as unknown as BaseFlags;
     parseTimeout(this.#globals.timeout);
-    showWhole(this.#globals.full);
+    setFullOutput(this.#globals.full);
     return { args, flags };
   }
 
@@ -165,11 +165,11 @@ export abstract class BaseCommand extends Command {
     await this.#parse(command, null);
     const { groupForPathLine, groupForShortLine } = await import('../input/implied-group.ts');
     if (mayBeGroup) {
-      const implied = await groupForPathLine({ ...line, first: first! }, () => this.folders(), this.ask.bind(this));
+      const implied = await groupForPathLine({ ...line, first: first! }, () => this.folders(), this.rpc.bind(this));
       if (implied !== null) this.argv = [implied, ...this.argv];
       return;
     }
-    const groupId = await groupForShortLine(line, this.ask.bind(this)).catch((error: unknown) => {
+    const groupId = await groupForShortLine(line, this.rpc.bind(this)).catch((error: unknown) => {
       // With enough words, the first is more likely a mistyped group, which the command reports.
       if (words.length > needed && isMtError(error, 'USAGE') && !/[/\\]/.test(first!)) return null;
       throw error;
@@ -179,7 +179,7 @@ export abstract class BaseCommand extends Command {
 
   /** Returns this computer's folders, without querying a tracker. */
   protected folders(): Promise<FolderRoot[]> {
-    this.#folders ??= folderRoots(this.ask.bind(this));
+    this.#folders ??= folderRoots(this.rpc.bind(this));
     return this.#folders;
   }
 
@@ -190,7 +190,7 @@ export abstract class BaseCommand extends Command {
 
   /** Reads a path in a group, however it was typed (group-paths.ts). It need not exist. */
   protected async readPath(groupId: string, typed: string, options: PathOptions = {}): Promise<GroupPath> {
-    return readGroupPath(typed, { ...options, groupId, roots: await this.rootsOf(groupId), ask: this.ask.bind(this) });
+    return readGroupPath(typed, { ...options, groupId, roots: await this.rootsOf(groupId), rpc: this.rpc.bind(this) });
   }
 
   protected get globals(): BaseFlags {
@@ -231,7 +231,7 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Sends one request to the daemon. `unbounded` disables the client's deadline. */
-  protected async ask<M extends ControlMethod>(
+  protected async rpc<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
     options: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void } = {},
@@ -241,7 +241,7 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Sends a request that reads a file, and shows its progress in a bar until it ends. */
-  protected async askWithProgress<M extends 'upload_file' | 'relocate' | 'scrub'>(
+  protected async rpcWithProgress<M extends 'upload_file' | 'relocate' | 'scrub'>(
     label: string,
     method: M,
     params: Params<ControlApi, M>,
@@ -250,14 +250,14 @@ export abstract class BaseCommand extends Command {
     const bar = new ProgressBar(label, this.globals.json || this.globals.quiet);
     const onEvent = (event: unknown): void => bar.update(event as TransferProgress);
     try {
-      return await this.ask(method, params, { unbounded: true, onEvent });
+      return await this.rpc(method, params, { unbounded: true, onEvent });
     } finally {
       bar.stop();
     }
   }
 
   /** Prints the command's result: `json` with --json, otherwise `text()`. */
-  protected answer(json: object, text: () => string): void {
+  protected printResult(json: object, text: () => string): void {
     if (this.globals.json) process.stdout.write(`${JSON.stringify(json)}\n`);
     else {
       const shown = text();
@@ -266,13 +266,13 @@ export abstract class BaseCommand extends Command {
   }
 
   /** Prints a result that users copy, so it is never truncated to the terminal's width. */
-  protected answerWhole(json: object, text: string): void {
+  protected printVerbatim(json: object, text: string): void {
     process.stdout.write(`${this.globals.json ? JSON.stringify(json) : text}\n`);
   }
 
   /** Prints the confirmation of a command that has no other result. Silent with --quiet. */
   protected done(json: object, sentence: string): void {
-    this.answer(json, () => (this.globals.quiet ? '' : sentence));
+    this.printResult(json, () => (this.globals.quiet ? '' : sentence));
   }
 
   /** Prints a remark on stderr, except with --json or --quiet. */

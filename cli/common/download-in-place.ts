@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import { type Ask, unlessTooOld } from '../client/folders.ts';
+import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 
 /** How long to wait for a source: the same as for a single download. */
@@ -23,12 +23,12 @@ export interface InPlaceRequest {
  * @returns the result as JSON and text; null if the group has no such entry, or the trackers are too old to look it up.
  */
 export async function downloadInPlace(
-  ask: Ask,
+  rpc: DaemonRpc,
   request: InPlaceRequest,
 ): Promise<{ json: object; text: string } | null> {
   const { group_id, path, detach } = request;
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  const [entry] = (await unlessTooOld(ask('list_entries', { group_id, ...query })))?.entries ?? [];
+  const [entry] = (await unlessTooOld(rpc('list_entries', { group_id, ...query })))?.entries ?? [];
   if (entry === undefined) return null;
   const destination = entry.local_path ?? join(request.root, path);
   if (entry.state === 'ignored') {
@@ -39,7 +39,7 @@ export async function downloadInPlace(
     const message = `You already have "${path}" from ${group_id}: it is at "${destination}"`;
     throw new MtError('ALREADY_DOWNLOADED', message, 'For a second copy, name a destination and add --force.');
   }
-  const { files, size } = await ask(
+  const { files, size } = await rpc(
     'pin',
     { group_id, paths: [path], detach, timeout_ms: NO_SOURCE_MS_MAX },
     { unbounded: true },

@@ -45,6 +45,6 @@ export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
 ];
 
 /** Groups distinct error codes by exit number, in ascending order. */
-export function byExit(codes: readonly ErrorCode[]): [number, ErrorCode[]][] {
+export function groupByExit(codes: readonly ErrorCode[]): [number, ErrorCode[]][] {
   return [...Map.groupBy(new Set(codes), (code) => EXIT_OF[code] as number)].sort(([a], [b]) => a - b);
 }

@@ -1,9 +1,9 @@
 // After an interactive login, replaces a password that an operator has generated, and therefore knows. Scripts are not
 // prompted.
 import { isMtError } from '../../codec/errors.ts';
-import { unchangedPassword } from '../../codec/text/new-password.ts';
-import type { Ask } from '../client/folders.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { unchangedPasswordError } from '../../codec/text/new-password.ts';
+import type { DaemonRpc } from '../client/folders.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { type Password, readPassword, tryPassword } from '../input/passwords.ts';
 
 interface Login {
@@ -16,19 +16,19 @@ interface Login {
  * Runs a login request like `tryPassword`, and then has the user replace a generated password.
  * @throws MtError INTERRUPTED; the login may then have succeeded, and the next one prompts again.
  */
-export function tryLogin<T>(ask: Ask, login: Login, request: (password: string) => Promise<T>): Promise<T> {
+export function tryLogin<T>(rpc: DaemonRpc, login: Login, request: (password: string) => Promise<T>): Promise<T> {
   return tryPassword(login.password, async (accepted) => {
     const answer = await request(accepted);
-    if (login.password.askAgain) await replaceIfGenerated(ask, login, accepted);
+    if (login.password.askAgain) await replaceIfGenerated(rpc, login, accepted);
     return answer;
   });
 }
 
-async function replaceIfGenerated(ask: Ask, login: Login, old_password: string): Promise<void> {
-  const status = await ask('password_status', {}).catch(unanswered);
+async function replaceIfGenerated(rpc: DaemonRpc, login: Login, old_password: string): Promise<void> {
+  const status = await rpc('password_status', {}).catch(nullOnFailure);
   if (!status?.is_drawn) return;
   process.stderr.write('This password was given to you. Choose one of your own now.\n');
-  await ask('change_password', { old_password, new_password: await askUntilGood(login, old_password) });
+  await rpc('change_password', { old_password, new_password: await askUntilGood(login, old_password) });
   process.stderr.write('Password changed.\n');
 }
 
@@ -37,7 +37,7 @@ async function askUntilGood({ user_id: userId, signal }: Login, generated: strin
     try {
       const source = { fromStdin: false, noInput: false, isNew: true, userId, signal };
       const { text } = await readPassword('New password: ', source);
-      if (text === generated) throw unchangedPassword();
+      if (text === generated) throw unchangedPasswordError();
       return text;
     } catch (error) {
       if (!isMtError(error, 'INVALID_ARGUMENT')) throw error;

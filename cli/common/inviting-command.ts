@@ -3,7 +3,7 @@
 import type { Interfaces } from '@oclif/core';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { reachOf } from '../../codec/auth/link-secret.ts';
+import { urlReachability } from '../../codec/auth/link-secret.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
@@ -66,13 +66,13 @@ export abstract class InvitingCommand extends OperatorCommand {
     });
     const { code, uses, expires_at } = invitation;
     // Scripts read the code from stdout, so the address goes to stderr.
-    this.answerWhole({ ...invitation, group_ids: groupIdsOf(invitation), url }, code);
+    this.printVerbatim({ ...invitation, group_ids: groupIdsOf(invitation), url }, code);
     if (flags.qr && !json) process.stdout.write(await qrCodeOf(url ?? code));
     this.note(
       `It brings in ${plural(uses, 'person', 'people')}, until ${formatTime(expires_at)}. They type: mt join <code>`,
     );
     if (url !== null && !json && !quiet) {
-      this.note(`Or they open this in a browser${reachOf(url) === 'private' ? ', on your network' : ''}:`);
+      this.note(`Or they open this in a browser${urlReachability(url) === 'private' ? ', on your network' : ''}:`);
       // A note would be wrapped at the terminal's width.
       process.stderr.write(`${url}\n`);
     }

@@ -5,7 +5,7 @@ import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
-import { copyLines } from './only-copies.ts';
+import { onlyCopyListLines } from './only-copies.ts';
 import * as Flags from '@oclif/core/flags';
 
 /** The most prompts. A member who keeps publishing has new last copies at each listing. */
@@ -36,7 +36,7 @@ export abstract class LeavingCommand extends BaseCommand {
     if (!this.canAsk) return;
     // Other computers may evict copies while the prompt is open.
     for (let named = new Set<string>(), count = 0; count < QUESTIONS_MAX; count++) {
-      const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
+      const preview = await unlessTooOld(this.rpc('list_last_copies', departure, { unbounded: true }));
       const copies = preview?.only_copies ?? [];
       if (count > 0 && copies.every(({ path }) => named.has(path))) return;
       named = new Set(copies.map(({ path }) => path));
@@ -48,7 +48,7 @@ export abstract class LeavingCommand extends BaseCommand {
   }
 
   /** Prints the result, and warns of last copies that the prompt did not show. */
-  protected left<T extends { only_copies?: readonly OnlyCopy[] | null | undefined }>(
+  protected printDeparture<T extends { only_copies?: readonly OnlyCopy[] | null | undefined }>(
     result: T,
     sentence: string,
     { isMember, yes }: { isMember: boolean; yes: boolean },
@@ -65,5 +65,5 @@ export abstract class LeavingCommand extends BaseCommand {
 function linesOf(copies: readonly OnlyCopy[], isMember: boolean, about: string | null): string[] {
   return copies.length === 0
     ? []
-    : [about ?? lastCopiesSentence(copies.length, isMember), ...copyLines(copies, 'which --json names')];
+    : [about ?? lastCopiesSentence(copies.length, isMember), ...onlyCopyListLines(copies, 'which --json names')];
 }

@@ -1,6 +1,6 @@
 // The hint about folders that follows creating or joining groups.
 import { nullOn } from '../../codec/errors.ts';
-import type { Ask } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { whyWaiting } from '../render/arrivals.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
@@ -9,8 +9,8 @@ import { escapeForTerminal } from '../render/escape.ts';
  * argument is null, as for --json.
  * @param there the flags that a further command needs.
  */
-export async function nextFolderLines(ask: Ask | null, groupIds: readonly string[], there = ''): Promise<string[]> {
-  const top = await ask?.('show_top_folder', { is_current: true }).catch(nullOn());
+export async function nextFolderLines(rpc: DaemonRpc | null, groupIds: readonly string[], there = ''): Promise<string[]> {
+  const top = await rpc?.('show_top_folder', { is_current: true }).catch(nullOn());
   const sync = (id: string): string => `mt sync ${id} <directory>${there}`;
   if (top?.state !== 'ok') {
     return [

@@ -1,10 +1,10 @@
 import { MtError } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { readDocument } from '../server/files.ts';
-import type { Caller } from '../server/offsite/lock.ts';
+import type { OffsiteContext } from '../server/offsite/lock.ts';
 import { ownSeries } from '../server/offsite/record.ts';
-import { askSupervisor } from '../server/socket.ts';
-import { RESTART } from '../server/status.ts';
+import { querySupervisor } from '../server/socket.ts';
+import { RESTART_COMMANDS } from '../server/status.ts';
 import { BaseCommand, type MtCommandClass, type ParsedLine } from './base-command.ts';
 
 /** The base class of the actions of `mt offsite`. */
@@ -16,7 +16,7 @@ export abstract class OffsiteCommand extends BaseCommand {
     return line;
   }
 
-  protected get caller(): Caller {
+  protected get caller(): OffsiteContext {
     return { signal: this.signal, note: (sentence) => this.note(sentence) };
   }
 
@@ -26,7 +26,7 @@ export abstract class OffsiteCommand extends BaseCommand {
    */
   protected async requireServer(): Promise<void> {
     ownSeries();
-    const status = await askSupervisor();
+    const status = await querySupervisor();
     if (status === null)
       throw new MtError(
         'DAEMON_UNREACHABLE',
@@ -37,7 +37,7 @@ export abstract class OffsiteCommand extends BaseCommand {
       throw new MtError(
         'DAEMON_VERSION',
         `mt has version ${VERSION}, but the server still runs an older one`,
-        `Run ${RESTART}`,
+        `Run ${RESTART_COMMANDS}`,
       );
   }
 }

@@ -21,12 +21,12 @@ export const OTP_ERRORS = ['SECOND_FACTOR_NEEDED', 'TOO_MANY_ATTEMPTS'] as const
 
 export abstract class OperatorCommand extends OtpCommand {
   /** Returns the rows of all pages of a listing. */
-  protected async all<P extends { next: string | null }, T>(
-    askPage: (after: string | null) => Promise<P>,
+  protected async listAll<P extends { next: string | null }, T>(
+    readPage: (after: string | null) => Promise<P>,
     rowsOf: (page: P) => readonly T[],
   ): Promise<T[]> {
     const rows: T[] = [];
-    for await (const page of pagesOf(askPage)) rows.push(...rowsOf(page));
+    for await (const page of pagesOf(readPage)) rows.push(...rowsOf(page));
     return rows;
   }
 

@@ -50,7 +50,7 @@ export abstract class OtpCommand extends BaseCommand {
    * Like `withCode`, for a login, where the user may also enter a login code.
    * @param request receives null if a login code has already logged the user in.
    */
-  protected withProof<T>(
+  protected withSecondFactor<T>(
     user: Credentials,
     given: string | undefined,
     request: (user: Credentials | null) => Promise<T>,
@@ -58,7 +58,7 @@ export abstract class OtpCommand extends BaseCommand {
     return this.withCode(given, async (code) => {
       if (code === undefined) return request(user);
       if (orNull(() => decodeInvitation(code)) === null) return request({ ...user, otp: requireCodeLength(code) });
-      await this.ask('join', { code, user });
+      await this.rpc('join', { code, user });
       return request(null);
     });
   }

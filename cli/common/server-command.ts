@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { unanswered } from '../client/unanswered.ts';
-import type { DaemonFacts } from '../server/backup.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
+import type { RunningDaemonInfo } from '../server/backup.ts';
 import { BaseCommand } from './base-command.ts';
 
 /** Released actions that have no `--at-login` accept its negation, and ignore it. */
@@ -13,8 +13,8 @@ export abstract class ServerCommand extends BaseCommand {
   }
 
   /** Returns the daemon's status and folders; null if no daemon responds. */
-  protected async daemon(): Promise<DaemonFacts | null> {
-    const status = await this.ask('status', {}).catch(unanswered);
-    return status && { ...status, folders: (await this.folders().catch(unanswered)) ?? [] };
+  protected async daemon(): Promise<RunningDaemonInfo | null> {
+    const status = await this.rpc('status', {}).catch(nullOnFailure);
+    return status && { ...status, folders: (await this.folders().catch(nullOnFailure)) ?? [] };
   }
 }

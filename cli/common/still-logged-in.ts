@@ -7,11 +7,11 @@ import { formatTime, plural } from '../render/units.ts';
  * Returns the user's other logged-in computers.
  * @param listing null if the daemon or the trackers could not list them.
  */
-export function othersIn(listing: { readonly computers: readonly ComputerRow[] } | null): ComputerRow[] | null {
+export function otherLoggedInComputers(listing: { readonly computers: readonly ComputerRow[] } | null): ComputerRow[] | null {
   return listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
 }
 
-export function describeOthers(others: readonly ComputerRow[] | null): string[] {
+export function describeOtherLogins(others: readonly ComputerRow[] | null): string[] {
   if (others === null) return ['Any other computer of yours stays logged in. See them with: mt sessions'];
   if (others.length === 0) return [];
   const lines = others.map((one) => {

@@ -2,7 +2,7 @@
 import type { SuspendedLink } from '../../codec/control/computer-api.ts';
 import { nullOn } from '../../codec/errors.ts';
 import { isBelow } from '../../codec/group-path.ts';
-import type { Ask } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 /** Formats the links that a retirement has suspended. */
@@ -14,8 +14,8 @@ export function retiredLinkLines(links: readonly SuspendedLink[] = []): string[]
  * Lists the links at, below or above a path that are suspended because their entries were deleted or replaced. It runs
  * after a successful restore or rewind, so it ignores failures.
  */
-export async function suspendedAround(ask: Ask, group_id: string, around: string) {
-  const listed = await ask('list_links', { group_id }).catch(nullOn());
+export async function suspendedLinksAround(rpc: DaemonRpc, group_id: string, around: string) {
+  const listed = await rpc('list_links', { group_id }).catch(nullOn());
   const links = (listed?.links ?? [])
     .filter(({ suspension }) => suspension === 'deleted' || suspension === 'replaced')
     .filter(({ path }) => path === around || isBelow(path, around) || isBelow(around, path))

@@ -6,7 +6,7 @@ import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import type { OwnGroup } from '../../codec/tracker/people-api.ts';
 import { announcementsOf, isRecent } from '../render/people.ts';
 
-export class Additions {
+export class AdditionNotifier {
   readonly #file: string;
   #announced: readonly string[];
 
@@ -16,7 +16,7 @@ export class Additions {
   }
 
   /** Returns the notifications that are due, and records them as announced. */
-  after(groups: readonly OwnGroup[], nowMs: number): string[] {
+  takeDue(groups: readonly OwnGroup[], nowMs: number): string[] {
     const recent = announcementsOf(groups).filter((one) => isRecent(one, nowMs));
     const due = recent.filter(({ key }) => !this.#announced.includes(key));
     if (due.length === 0) return [];

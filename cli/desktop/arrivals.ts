@@ -16,7 +16,7 @@ const REMEMBERED_MAX = 1_000;
 const LASTING = ['PERMISSION', 'DISK_FULL', 'TOO_LARGE'];
 const LOOSE = 'loose ';
 
-export class Arrivals {
+export class ArrivalNotifier {
   readonly #file: string;
   #announced: readonly string[];
 
@@ -29,7 +29,7 @@ export class Arrivals {
    * Returns the notifications that are due, and records them as announced.
    * @param top null if the daemon has not responded.
    */
-  after(top: TopFolderStatus | null): string[] {
+  takeDue(top: TopFolderStatus | null): string[] {
     if (top === null) return [];
     const { due, announced } = arrivalNotices(top, this.#announced);
     // On a full disk this fails, and the list stays in memory.

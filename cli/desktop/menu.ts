@@ -1,14 +1,14 @@
 // The icon's shape and menu for an observation. Pure.
 import { basename } from 'node:path';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
-import type { IconView, MenuItem, Shape } from './icon/messages.ts';
+import type { IconView, MenuItem, IconShape } from './icon/messages.ts';
 import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
 import type { Update } from './update.ts';
 
 /** The most folders in the menu. The page lists the others. */
 const FOLDERS_LISTED_MAX = 8;
 
-const SHAPES: Readonly<Record<DesktopState, Shape>> = {
+const SHAPES: Readonly<Record<DesktopState, IconShape>> = {
   stopped: 'cross',
   logged_out: 'cross',
   attention: 'warning',
@@ -28,7 +28,7 @@ interface Extras {
   readonly serverTitles?: readonly string[];
 }
 
-export function viewOf(observation: Observation, { isStale, update, serverTitles = [] }: Extras = {}): IconView {
+export function iconViewOf(observation: Observation, { isStale, update, serverTitles = [] }: Extras = {}): IconView {
   const summary = summarize(observation);
   const { state, text } =
     isStale && summary.state === 'up_to_date' ? ({ state: 'syncing', text: 'Checking' } as const) : summary;

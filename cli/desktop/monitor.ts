@@ -10,15 +10,15 @@ import { openDirectory } from '../../codec/system/desktop/open-file.ts';
 import { adoptDisplay, mustRestartDaemon } from '../../codec/system/desktop/session.ts';
 import type { DaemonClient } from '../client/daemon-client.ts';
 import { startDaemon } from '../client/daemon-process.ts';
-import type { Ask } from '../client/folders.ts';
-import { askSupervisor } from '../server/socket.ts';
-import { launchUrlOf, pageFile, readKept } from './address/always.ts';
-import type { Action } from './icon/messages.ts';
+import type { DaemonRpc } from '../client/folders.ts';
+import { querySupervisor } from '../server/socket.ts';
+import { launchUrlOf, pageFile, readPermanentPage } from './address/always.ts';
+import type { MenuAction } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
-import { viewOf } from './menu.ts';
+import { iconViewOf } from './menu.ts';
 import { Notices } from './notices.ts';
-import { observe } from './observe.ts';
-import { Restarts } from './restarts.ts';
+import { observeDaemon } from './observe.ts';
+import { RestartBackoff } from './restarts.ts';
 import { ServerWatch } from './server-watch.ts';
 import { foldersOf, type Observation } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
@@ -45,8 +45,8 @@ export class Monitor {
       this.#awayAtMs ??= Date.now() - awayMs;
     },
   );
-  readonly #restarts = new Restarts();
-  readonly #ask: Ask = (method, params) => this.#options.daemon.ask(method, params, { signal: this.#closed.signal });
+  readonly #restarts = new RestartBackoff();
+  readonly #rpc: DaemonRpc = (method, params) => this.#options.daemon.rpc(method, params, { signal: this.#closed.signal });
   readonly #server: ServerWatch;
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
@@ -58,7 +58,7 @@ export class Monitor {
 
   constructor(options: MonitorOptions) {
     this.#options = options;
-    this.#server = new ServerWatch(this.#ask, pageFile(options.daemon.socketPath, 'server-warnings'));
+    this.#server = new ServerWatch(this.#rpc, pageFile(options.daemon.socketPath, 'server-warnings'));
     this.#running = this.#run();
   }
 
@@ -75,13 +75,13 @@ export class Monitor {
   }
 
   async #run(): Promise<void> {
-    const notices = new Notices(this.#ask, this.#options.daemon.socketPath);
+    const notices = new Notices(this.#rpc, this.#options.daemon.socketPath);
     while (!this.#closed.signal.aborted) {
       const next = new Promise<void>((resolve) => {
         this.#pollNow = resolve;
         void sleep(POLL_MS, undefined, { ref: false }).then(resolve);
       });
-      const observation = await observe(this.#ask).catch(nullOn('INTERRUPTED'));
+      const observation = await observeDaemon(this.#rpc).catch(nullOn('INTERRUPTED'));
       if (observation === null || this.#closed.signal.aborted) return;
       const isSetUp = await notices.isSetUp(observation);
       // Before set-up, the icon shows that there is no folder yet.
@@ -90,7 +90,7 @@ export class Monitor {
       if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
       this.#awayAtMs = null;
       if (typeof observation !== 'string') void this.#checkServer();
-      if (isSetUp) for (const text of await notices.after(observation)) this.#icon.notify(text);
+      if (isSetUp) for (const text of await notices.takeDue(observation)) this.#icon.notify(text);
       if (observation === 'not_running') void this.#restartIfCrashed().catch(() => {});
       else this.#hasSeenDaemon = true;
       if (foldersOf(observation).some(({ status }) => status !== 'offline')) void this.#refreshUpdate();
@@ -100,7 +100,7 @@ export class Monitor {
 
   #show(observation: Observation): void {
     const show = (isStale: boolean): void =>
-      this.#icon.show(viewOf(observation, { isStale, update: this.#update, serverTitles: this.#server.titles }));
+      this.#icon.show(iconViewOf(observation, { isStale, update: this.#update, serverTitles: this.#server.titles }));
     show(false);
     clearTimeout(this.#staleTimer);
     this.#staleTimer = setTimeout(show, STALE_MS, true);
@@ -117,7 +117,7 @@ export class Monitor {
   async #refreshUpdate(): Promise<void> {
     if (Date.now() < this.#findUpdateAtMs) return;
     this.#findUpdateAtMs = Date.now() + FIND_UPDATE_MS;
-    this.#update = await findUpdate(this.#ask, this.#options.daemon.socketPath);
+    this.#update = await findUpdate(this.#rpc, this.#options.daemon.socketPath);
   }
 
   /**
@@ -127,13 +127,13 @@ export class Monitor {
   async #restartIfCrashed(): Promise<void> {
     const socket = this.#options.daemon.socketPath;
     const hasFailed = existsSync(this.#hasSeenDaemon ? socket : startRecordsDir(process.env));
-    if (!hasFailed || !mustRestartDaemon() || !readKept(socket)?.withDaemon || (await isServerRunning())) return;
+    if (!hasFailed || !mustRestartDaemon() || !readPermanentPage(socket)?.withDaemon || (await isServerRunning())) return;
     if (this.#closed.signal.aborted || !this.#restarts.take(Date.now())) return;
     await startDaemon(['--socket', socket]);
     this.#pollNow();
   }
 
-  async #onAction(action: Action): Promise<void> {
+  async #onAction(action: MenuAction): Promise<void> {
     try {
       await adoptDisplay(process.env);
       await this.#perform(action);
@@ -143,7 +143,7 @@ export class Monitor {
     this.#pollNow();
   }
 
-  async #perform(action: Action): Promise<void> {
+  async #perform(action: MenuAction): Promise<void> {
     const { daemon, page, onQuit } = this.#options;
     switch (action.kind) {
       case 'open_folder':
@@ -156,7 +156,7 @@ export class Monitor {
       case 'pause':
       case 'resume': {
         const change = { path: null, selection: null, paused: action.kind === 'pause' };
-        await Promise.all(action.groupIds.map((group_id) => this.#ask('sync', { group_id, ...change })));
+        await Promise.all(action.groupIds.map((group_id) => this.#rpc('sync', { group_id, ...change })));
         return;
       }
       case 'quit':
@@ -169,5 +169,5 @@ export class Monitor {
 
 /** Reports whether `mt server` is running, which starts and stops its own daemon. */
 async function isServerRunning(): Promise<boolean> {
-  return (await askSupervisor().catch(nullOn())) !== null;
+  return (await querySupervisor().catch(nullOn())) !== null;
 }

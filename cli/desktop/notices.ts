@@ -7,10 +7,10 @@ import { orNull } from '../../codec/or-null.ts';
 import { startRecordsDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
-import type { Ask } from '../client/folders.ts';
-import { Additions } from './additions.ts';
+import type { DaemonRpc } from '../client/folders.ts';
+import { AdditionNotifier } from './additions.ts';
 import { pageFile } from './address/always.ts';
-import { Arrivals } from './arrivals.ts';
+import { ArrivalNotifier } from './arrivals.ts';
 import { Stalls } from './stalls.ts';
 import type { Observation } from './status.ts';
 
@@ -28,22 +28,22 @@ export const storedStallsSchema = v.array(
 );
 
 export class Notices {
-  readonly #ask: Ask;
+  readonly #rpc: DaemonRpc;
   readonly #file: string;
   readonly #stalls: Stalls;
-  readonly #additions: Additions;
-  readonly #arrivals: Arrivals;
+  readonly #additions: AdditionNotifier;
+  readonly #arrivals: ArrivalNotifier;
   #stored: string;
   #hasSeenLogin = false;
   #isFirstRun = false;
   #folders: readonly FolderRow[] = [];
   #requests: readonly string[] = [];
 
-  constructor(ask: Ask, socket: string) {
-    this.#ask = ask;
-    this.#additions = new Additions(pageFile(socket, 'additions'));
+  constructor(rpc: DaemonRpc, socket: string) {
+    this.#rpc = rpc;
+    this.#additions = new AdditionNotifier(pageFile(socket, 'additions'));
     this.#file = pageFile(socket, 'standstills');
-    this.#arrivals = new Arrivals(pageFile(socket, 'arrivals'));
+    this.#arrivals = new ArrivalNotifier(pageFile(socket, 'arrivals'));
     this.#stored = orNull(() => readFileSync(this.#file, 'utf8')) ?? '[]';
     this.#stalls = new Stalls(orNull(() => v.parse(storedStallsSchema, JSON.parse(this.#stored))) ?? []);
   }
@@ -60,9 +60,9 @@ export class Notices {
   }
 
   /** Returns the due notifications other than stalls. */
-  async after(observation: Observation): Promise<string[]> {
+  async takeDue(observation: Observation): Promise<string[]> {
     if (typeof observation === 'string') return [];
-    const arrivals = this.#arrivals.after(await this.#ask('show_top_folder', {}).catch(() => null));
+    const arrivals = this.#arrivals.takeDue(await this.#rpc('show_top_folder', {}).catch(() => null));
     const ofPeople = await Promise.all([this.#newRequests(), this.#newAdditions()]);
     return [...this.#newConflicts(observation), ...ofPeople.flat(), ...arrivals];
   }
@@ -74,7 +74,7 @@ export class Notices {
     this.#isFirstRun ||= observation === 'not_running' && !existsSync(startRecordsDir(process.env));
     if (this.#isFirstRun) return false;
     if (observation !== 'logged_out') return true;
-    const status = await this.#ask('status', {}).catch(() => null);
+    const status = await this.#rpc('status', {}).catch(() => null);
     return status !== null && status.can_move !== true;
   }
 
@@ -96,13 +96,13 @@ export class Notices {
   }
 
   async #newAdditions(): Promise<string[]> {
-    const listed = await this.#ask('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
-    return this.#additions.after(listed?.groups ?? [], Date.now());
+    const listed = await this.#rpc('list_own_groups', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+    return this.#additions.takeDue(listed?.groups ?? [], Date.now());
   }
 
   async #newRequests(): Promise<string[]> {
     const before = this.#requests;
-    const listed = await this.#ask('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
+    const listed = await this.#rpc('list_requests', { timeout_ms: TRACKER_MS_MAX }).catch(() => null);
     this.#requests =
       listed?.requests.map(
         ({ user_id, display_name, group_id }) => `${nameWithId(user_id, display_name)} asks to join ${group_id}.`,

@@ -1,17 +1,17 @@
 // Queries the daemon for the state of its folders. A failure is an observation too.
-import { hasCause, reasonIn } from '../../codec/causes/causes.ts';
+import { hasCause, pickReason } from '../../codec/causes/causes.ts';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { isMtError, nullOn } from '../../codec/errors.ts';
-import { ASKS_FOR_LOCAL_NETWORK } from '../../codec/system/network/local-network.ts';
-import type { Ask } from '../client/folders.ts';
+import { NEEDS_LOCAL_NETWORK_PERMISSION } from '../../codec/system/network/local-network.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import type { Observation } from './status.ts';
 
 /** Returns the daemon's folders, or why it has not listed them. @throws MtError INTERRUPTED */
-export async function observe(ask: Ask): Promise<Observation> {
+export async function observeDaemon(rpc: DaemonRpc): Promise<Observation> {
   try {
     // CANCELLED: a folder was closed during the request, as by a logout.
-    const answer = await ask('list_folders', {}).catch(nullOn('CANCELLED'));
-    return await withBlockedNetwork(ask, (answer ?? (await ask('list_folders', {}))).folders);
+    const answer = await rpc('list_folders', {}).catch(nullOn('CANCELLED'));
+    return await withBlockedNetwork(rpc, (answer ?? (await rpc('list_folders', {}))).folders);
   } catch (error) {
     if (isMtError(error, 'INTERRUPTED')) throw error;
     if (isMtError(error, 'NOT_LOGGED_IN')) return 'logged_out';
@@ -21,10 +21,10 @@ export async function observe(ask: Ask): Promise<Observation> {
 }
 
 /** Adds a problem to the folders that are offline because the system may be refusing the local network. */
-async function withBlockedNetwork(ask: Ask, folders: readonly FolderRow[]): Promise<readonly FolderRow[]> {
-  if (!ASKS_FOR_LOCAL_NETWORK || !folders.some(({ status }) => status === 'offline')) return folders;
-  const { error } = (await ask('status', {})).tracker;
+async function withBlockedNetwork(rpc: DaemonRpc, folders: readonly FolderRow[]): Promise<readonly FolderRow[]> {
+  if (!NEEDS_LOCAL_NETWORK_PERMISSION || !folders.some(({ status }) => status === 'offline')) return folders;
+  const { error } = (await rpc('status', {})).tracker;
   if (!hasCause(error, 'local_network')) return folders;
-  const trouble = { file: null, code: error!.code, ...reasonIn(error!) };
-  return folders.map((one) => (one.status === 'offline' ? { ...one, troubles: [trouble, ...one.troubles] } : one));
+  const problem = { file: null, code: error!.code, ...pickReason(error!) };
+  return folders.map((one) => (one.status === 'offline' ? { ...one, troubles: [problem, ...one.troubles] } : one));
 }

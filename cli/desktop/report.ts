@@ -1,8 +1,8 @@
 // The result of `mt desktop status`.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
-import type { Ask } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { type IconState, iconOfPage } from './address/always.ts';
-import { observe } from './observe.ts';
+import { observeDaemon } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
 
@@ -14,11 +14,11 @@ interface Report {
   readonly update: Update | null;
 }
 
-export async function reportStatus(ask: Ask, socket: string): Promise<Report> {
-  const observation = await observe(ask);
+export async function reportStatus(rpc: DaemonRpc, socket: string): Promise<Report> {
+  const observation = await observeDaemon(rpc);
   const { state, text } = summarize(observation);
   const folders = foldersOf(observation).map(({ group_id, path, status }) => ({ group_id, path, status }));
   // A daemon that hangs is not waited for twice.
-  const update = observation === 'no_answer' ? null : await findUpdate(ask, socket);
+  const update = observation === 'no_answer' ? null : await findUpdate(rpc, socket);
   return { state, text, icon: await iconOfPage(socket), folders, update };
 }

@@ -4,7 +4,7 @@ import { backoffMs } from '../../codec/backoff.ts';
 /** The pauses grow beyond a minute, so a daemon that keeps crashing is announced as stopped. */
 const BACKOFF = { minMs: 10_000, maxMs: 600_000 };
 
-export class Restarts {
+export class RestartBackoff {
   #attempts = 0;
   #attemptedMs = Number.NEGATIVE_INFINITY;
 

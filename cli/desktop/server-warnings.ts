@@ -9,7 +9,7 @@ import type { Health } from '../../codec/tracker/health.ts';
 const BRIEF = ['HEALTH_UNKNOWN', 'NOT_RUNNING', 'NOT_STORED', 'CERTIFICATE'];
 const BRIEF_MS = MINUTE_MS;
 /** The delay for transient warnings: as long as a large upload may take to reach the store. */
-const PASSING_MS = 60 * MINUTE_MS;
+const TRANSIENT_MS = 60 * MINUTE_MS;
 
 /** The stored state of each warning. Times are Unix ms. */
 export const knownWarningsSchema = v.array(
@@ -31,9 +31,9 @@ export function announceWarnings(
     const { announcedMs = null, sinceMs: firstMs = nowMs } = before.find(isSame) ?? {};
     // Math.min and Math.abs allow for a clock that was set back.
     const sinceMs = Math.min(firstMs, nowMs);
-    const delayMs = isPassing ? PASSING_MS : BRIEF.includes(code) ? BRIEF_MS : 0;
-    const isTold = announcedMs !== null && (isPolicyAdvice(code) || Math.abs(nowMs - announcedMs) < DAY_MS);
-    const isDue = !isTold && nowMs - sinceMs >= delayMs;
+    const delayMs = isPassing ? TRANSIENT_MS : BRIEF.includes(code) ? BRIEF_MS : 0;
+    const isAnnounced = announcedMs !== null && (isPolicyAdvice(code) || Math.abs(nowMs - announcedMs) < DAY_MS);
+    const isDue = !isAnnounced && nowMs - sinceMs >= delayMs;
     if (isDue) due.add(`${warningTitle(code)}. Open mini-torrent, and choose Server.`);
     known.push({ code, isPassing, sinceMs, announcedMs: isDue ? nowMs : announcedMs });
   }
@@ -44,7 +44,7 @@ export function announceWarnings(
 }
 
 /** Returns the titles of the announced warnings that need the operator, for the icon. */
-export function titlesOf(known: readonly KnownWarning[]): string[] {
+export function announcedTitlesOf(known: readonly KnownWarning[]): string[] {
   const shown = known.filter(({ code, announcedMs }) => announcedMs !== null && !isPolicyAdvice(code));
   return [...new Set(shown.map(({ code }) => warningTitle(code)))];
 }

@@ -4,27 +4,27 @@ import * as v from 'valibot';
 import { isMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
-import type { Ask } from '../client/folders.ts';
-import { announceWarnings, type KnownWarning, knownWarningsSchema, titlesOf } from './server-warnings.ts';
+import type { DaemonRpc } from '../client/folders.ts';
+import { announceWarnings, type KnownWarning, knownWarningsSchema, announcedTitlesOf } from './server-warnings.ts';
 
-const ASK_MS = 60_000;
+const POLL_MS = 60_000;
 /** The tracker may wait 5 s for the health. */
-const ANSWER_MS_MAX = 8_000;
+const RESPONSE_MS_MAX = 8_000;
 
 export class ServerWatch {
-  readonly #ask: Ask;
+  readonly #rpc: DaemonRpc;
   readonly #file: string;
   #known: readonly KnownWarning[];
-  #askedAtMs = Number.NEGATIVE_INFINITY;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(ask: Ask, file: string) {
-    this.#ask = ask;
+  constructor(rpc: DaemonRpc, file: string) {
+    this.#rpc = rpc;
     this.#file = file;
     this.#known = orNull(() => v.parse(knownWarningsSchema, JSON.parse(readFileSync(file, 'utf8')))) ?? [];
   }
 
   get titles(): string[] {
-    return titlesOf(this.#known);
+    return announcedTitlesOf(this.#known);
   }
 
   /** Makes the warnings announced since `awayAtMs` due again, because the user was away. */
@@ -34,9 +34,9 @@ export class ServerWatch {
 
   /** Queries the health, at most once a minute. @returns the notifications that are due. */
   async check(): Promise<string[]> {
-    if (Math.abs(Date.now() - this.#askedAtMs) < ASK_MS) return [];
-    this.#askedAtMs = Date.now();
-    const warnings = await this.#ask('operator_status', { timeout_ms: ANSWER_MS_MAX }).then(
+    if (Math.abs(Date.now() - this.#polledAtMs) < POLL_MS) return [];
+    this.#polledAtMs = Date.now();
+    const warnings = await this.#rpc('operator_status', { timeout_ms: RESPONSE_MS_MAX }).then(
       ({ server }) => server?.warnings ?? [],
       // Without a response, the known warnings stay.
       (error: unknown) => (isMtError(error, 'FORBIDDEN') ? [] : null),

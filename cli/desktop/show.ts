@@ -3,9 +3,9 @@ import { lstatSync } from 'node:fs';
 import { MtError, nullOn } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { openBrowser } from '../../codec/system/desktop/desktop.ts';
-import { type Ask, folderRoots } from '../client/folders.ts';
-import { foldersAround, pathBelow } from '../input/group-paths.ts';
-import { launchUrlOf, readKept, startWithDaemon } from './address/always.ts';
+import { type DaemonRpc, folderRoots } from '../client/folders.ts';
+import { foldersContaining, pathBelow } from '../input/group-paths.ts';
+import { launchUrlOf, readPermanentPage, startPageWithDaemon } from './address/always.ts';
 
 /**
  * Opens a local path on the page. Its errors name no file, since they may become notifications.
@@ -13,19 +13,19 @@ import { launchUrlOf, readKept, startWithDaemon } from './address/always.ts';
  */
 export async function showOnPage(
   absolute: string,
-  ask: Ask,
+  rpc: DaemonRpc,
   socket: string,
 ): Promise<{ group_id: string; path: string }> {
   const stat = orNull(() => lstatSync(absolute));
   if (stat === null)
     throw new MtError('PATH_NOT_FOUND', 'There is no such file or folder', 'It may have been moved or deleted.');
-  const status = await ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE'));
+  const status = await rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE'));
   if (status === null)
     throw new MtError('DAEMON_UNREACHABLE', 'mini-torrent is not running', 'Open it from the menu, and try again.');
   if (status.user_id === null) {
     throw new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Open mini-torrent, and log in.');
   }
-  const [folder] = foldersAround(await folderRoots(ask), absolute);
+  const [folder] = foldersContaining(await folderRoots(rpc), absolute);
   if (!folder)
     throw new MtError('NO_SUCH_SHARE', 'This is not in a folder that mini-torrent syncs', 'Move it into one first.');
   const { group_id } = folder;
@@ -42,9 +42,9 @@ export async function showOnPage(
 
 /** Returns a single-use URL of the page, starting the page if needed. */
 async function launchUrl(socket: string): Promise<string> {
-  const kept = readKept(socket);
+  const kept = readPermanentPage(socket);
   const url =
-    (kept && (await launchUrlOf(kept))) ?? (await startWithDaemon(socket).then(() => launchUrlOf(readKept(socket)!)));
+    (kept && (await launchUrlOf(kept))) ?? (await startPageWithDaemon(socket).then(() => launchUrlOf(readPermanentPage(socket)!)));
   if (url === null) throw new MtError('TIMEOUT', 'The page does not answer', 'Try again.');
   return url;
 }

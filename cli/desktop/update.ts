@@ -12,14 +12,14 @@ import { stateDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { INDEX_BYTES_MAX } from '../../codec/system/packages/package-directory.ts';
-import type { Ask } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { VERSION } from '../client/version.ts';
 
 const CHECK_EVERY_MS = 24 * 3_600_000;
 /** After a failure, as when a laptop's network was not up yet. */
 const RETRY_MS = 3_600_000;
 /** The timeout of each step. A status bar may be waiting. */
-const ANSWER_MS_MAX = 3_000;
+const RESPONSE_MS_MAX = 3_000;
 
 const updateSchema = v.object({ version: packageIndexSchema.entries.version, url: v.string() });
 /** `url` is the server's download page. */
@@ -32,15 +32,15 @@ const lastCheckSchema = v.object({ due_at: v.number(), offered: v.nullable(updat
  * throws.
  * @param socket the daemon's.
  */
-export async function findUpdate(ask: Ask, socket: string, nowMs: number = Date.now()): Promise<Update | null> {
+export async function findUpdate(rpc: DaemonRpc, socket: string, nowMs: number = Date.now()): Promise<Update | null> {
   const path = join(stateDir(process.env), `update-${hash('sha256', socket).slice(0, 16)}.json`);
   const last = orNull(() => v.parse(lastCheckSchema, JSON.parse(readFileSync(path, 'utf8'))));
   let offered = last?.offered ?? null;
   // The second case: the clock was set back.
   const isDue = last === null || last.due_at <= nowMs || last.due_at > nowMs + CHECK_EVERY_MS;
-  const gatewayUrl = isDue && (await gatewayUrlOf(ask));
+  const gatewayUrl = isDue && (await gatewayUrlOf(rpc));
   if (gatewayUrl) {
-    const check = await fetchOffer(gatewayUrl, await ask('proxy_variables', {}).catch(() => process.env)).then(
+    const check = await fetchOffer(gatewayUrl, await rpc('proxy_variables', {}).catch(() => process.env)).then(
       (now) => ({ due_at: nowMs + CHECK_EVERY_MS, offered: now }),
       () => ({ due_at: nowMs + RETRY_MS, offered: offered?.url === `${gatewayUrl}/get/` ? offered : null }),
     );
@@ -54,10 +54,10 @@ export async function findUpdate(ask: Ask, socket: string, nowMs: number = Date.
 }
 
 /** Returns the gateway's URL from the trackers; null, without waiting, if they are unreachable. */
-async function gatewayUrlOf(ask: Ask): Promise<string | null> {
-  const status = await ask('status', {}).catch(() => null);
+async function gatewayUrlOf(rpc: DaemonRpc): Promise<string | null> {
+  const status = await rpc('status', {}).catch(() => null);
   if (!status?.tracker.connected || status.tracker.leader === null) return null;
-  return (await ask('gateway_address', { timeout_ms: ANSWER_MS_MAX }).catch(() => null))?.url ?? null;
+  return (await rpc('gateway_address', { timeout_ms: RESPONSE_MS_MAX }).catch(() => null))?.url ?? null;
 }
 
 /**
@@ -71,9 +71,9 @@ async function fetchOffer(gatewayUrl: string, proxy: NodeJS.ProcessEnv): Promise
   const { Agent, get } = process.getBuiltinModule('node:https');
   const url = `${gatewayUrl}/get/`;
   const open = async (proxyEnv: NodeJS.ProcessEnv): Promise<IncomingMessage> => {
-    const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+    const signal = AbortSignal.timeout(RESPONSE_MS_MAX);
     // Explicit, since NODE_TLS_REJECT_UNAUTHORIZED changes the default.
-    const agent = new Agent({ proxyEnv, rejectUnauthorized: true, timeout: ANSWER_MS_MAX });
+    const agent = new Agent({ proxyEnv, rejectUnauthorized: true, timeout: RESPONSE_MS_MAX });
     const request = get(url + PACKAGE_INDEX_NAME, { agent, signal }).on('error', () => {});
     return (await once(request, 'response', { signal }))[0];
   };

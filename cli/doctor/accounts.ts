@@ -11,7 +11,7 @@ const LISTED_MAX = 20;
  * Warns if the user's authenticator app is blocked.
  * @param status null if the daemon or the trackers are too old to know.
  */
-export function checkApp(status: FactorStatus | null): Finding[] {
+export function checkAuthenticator(status: FactorStatus | null): Finding[] {
   if (!status?.blocked) return [];
   const detail = 'the codes of your app are blocked after wrong ones, so somebody else probably has your password';
   return [warn('second factor', 'NEEDS_ATTENTION', detail, 'Change it with: mt change_password')];

@@ -13,11 +13,11 @@ import { type ErrorCode, HOW_TO_LOG_IN } from '../../codec/errors.ts';
 import { HAS_MODES } from '../../codec/system/base/users.ts';
 import { CLOCK_ADVICE } from '../../codec/system/desktop/desktop.ts';
 import { freeBytes } from '../../codec/system/files/disks.ts';
-import { howToClose, isKeyOpenToOthers, isOpenToOthers } from '../../codec/system/files/private.ts';
+import { makePrivateCommand, isKeyOpenToOthers, isOpenToOthers } from '../../codec/system/files/private.ts';
 import { openFilesLimit } from '../../codec/system/process/processes.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { VERSION } from '../client/version.ts';
-import { formatDuration, formatSize, plural, routerSays, waitingUpdates } from '../render/units.ts';
+import { formatDuration, formatSize, plural, describePortMapping, describePendingUpdates } from '../render/units.ts';
 
 export type DaemonStatus = Result<ControlApi, 'status'>;
 export type TrackerStatus = Result<ControlApi, 'tracker_status'>;
@@ -97,8 +97,8 @@ export function checkTracker({ tracker }: DaemonStatus): Finding {
     return good('tracker', `connected to ${tracker.address}${tracker.tunnelled ? ', through the tunnel' : ''}`);
   const detail = tracker.error?.message ?? 'no tracker answers';
   // Other commands suggest `mt doctor` here, which would be circular.
-  const told = tracker.error?.command === 'mt doctor' ? undefined : tracker.error?.suggestion;
-  const advice = told ?? 'Ask the person who runs the trackers whether they are up.';
+  const suggested = tracker.error?.command === 'mt doctor' ? undefined : tracker.error?.suggestion;
+  const advice = suggested ?? 'Ask the person who runs the trackers whether they are up.';
   return bad('tracker', tracker.error?.code ?? 'TRACKER_UNREACHABLE', detail, advice);
 }
 
@@ -170,9 +170,9 @@ export async function checkPort({ address, listening }: DaemonStatus): Promise<F
 
 /** Checks the port mapping (--map-port). */
 export function checkRouter(router: NonNullable<DaemonStatus['router']>): Finding {
-  if (router.problem === null) return good('router', routerSays(router));
+  if (router.problem === null) return good('router', describePortMapping(router));
   const advice = `Switch NAT-PMP on in the router, or forward the port there and ${WITH_ADDRESS}`;
-  return warn('router', 'NO_SEEDERS', routerSays(router), advice);
+  return warn('router', 'NO_SEEDERS', describePortMapping(router), advice);
 }
 
 /**
@@ -195,7 +195,7 @@ export function checkClocks({ trackers, within_ms }: Clocks): Finding {
 }
 
 /** Reports whether a tracker, dialling as a peer would, has reached this daemon. */
-export function checkOutside(port: PortCheck): Finding {
+export function checkInboundReach(port: PortCheck): Finding {
   const { address, tracker, verdict, why, relays } = port;
   if (verdict === 'reachable') return good('from outside', `${address} answers the tracker at ${tracker}`);
   if (verdict === 'not_tried') return good('from outside', `not checked: ${why}`);
@@ -242,7 +242,7 @@ export function checkKeys({ data_dir }: DaemonStatus): Finding {
   const key = join(data_dir, 'identity.pem');
   const open = [data_dir, key].find(isKeyOpenToOthers);
   if (open === undefined) return good('keys', `only you can read ${key}`);
-  return bad('keys', 'PERMISSION', `other users of this computer can read ${open}`, `Run: ${howToClose(open)}`);
+  return bad('keys', 'PERMISSION', `other users of this computer can read ${open}`, `Run: ${makePrivateCommand(open)}`);
 }
 
 export function checkShares(shares: Shares): Finding {
@@ -255,5 +255,5 @@ export function checkShares(shares: Shares): Finding {
 
 export function checkOutbox({ tracker }: DaemonStatus): Finding {
   if (tracker.outbox === 0) return good('updates', 'the trackers know everything');
-  return warn('updates', 'NO_QUORUM', waitingUpdates(tracker.outbox), 'The daemon sends them by itself.');
+  return warn('updates', 'NO_QUORUM', describePendingUpdates(tracker.outbox), 'The daemon sends them by itself.');
 }

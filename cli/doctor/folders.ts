@@ -1,22 +1,22 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { holdAdvice } from '../../codec/control/hold-text.ts';
-import { type Ask, copiesOf, foldersIfKnown } from '../client/folders.ts';
+import { type DaemonRpc, copiesOf, foldersIfKnown } from '../client/folders.ts';
 import { copyAdvice, copyWarnings } from '../render/copies.ts';
-import { detailsCommand, statusSummary, troubleText } from '../render/folder-status.ts';
+import { detailsCommand, statusSummary, folderProblemText } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
-export async function checkFolders(ask: Ask): Promise<Finding[]> {
-  const folders = (await foldersIfKnown(ask)) ?? [];
+export async function checkFolders(rpc: DaemonRpc): Promise<Finding[]> {
+  const folders = (await foldersIfKnown(rpc)) ?? [];
   const groups = new Map(folders.map((folder) => [folder.group_id, folder]));
-  const copies = await Promise.all([...groups.values()].map((folder) => checkCopies(ask, folder)));
+  const copies = await Promise.all([...groups.values()].map((folder) => checkCopies(rpc, folder)));
   return [...folders.map((folder) => ({ ...checkFolder(folder), folder_status: folder.status })), ...copies.flat()];
 }
 
 /** Warns if some of a group's files have fewer than two copies. */
-async function checkCopies(ask: Ask, folder: FolderRow): Promise<Finding[]> {
+async function checkCopies(rpc: DaemonRpc, folder: FolderRow): Promise<Finding[]> {
   const { group_id } = folder;
-  const warnings = copyWarnings(await copiesOf(ask, folder));
+  const warnings = copyWarnings(await copiesOf(rpc, folder));
   if (warnings.length === 0) return [];
   return [warn('copies', 'NEEDS_ATTENTION', `${group_id}: ${warnings.join(' ')}`, copyAdvice(group_id))];
 }
@@ -24,7 +24,7 @@ async function checkCopies(ask: Ask, folder: FolderRow): Promise<Finding[]> {
 function checkFolder(folder: FolderRow): Finding {
   const { group_id, path, status, troubles, notes } = folder;
   const summary = `${group_id} in ${path}: ${statusSummary(folder)}`;
-  const detail = troubles[0] ? `${summary}. ${troubleText(troubles[0])}` : summary;
+  const detail = troubles[0] ? `${summary}. ${folderProblemText(troubles[0])}` : summary;
   const advise = (advice: string) => [...notes, advice].join(' ');
   switch (status) {
     case 'held':

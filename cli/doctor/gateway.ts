@@ -5,12 +5,12 @@ import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import { certificateProblems } from '../../codec/auth/certificate-problems.ts';
-import { reachOf } from '../../codec/auth/link-secret.ts';
+import { urlReachability } from '../../codec/auth/link-secret.ts';
 import { type Finding, good, warn } from './checks.ts';
 
 const CHECK = 'gateway';
-const ANSWER_MS_MAX = 5_000;
-const ANSWER_BYTES_MAX = 4_096;
+const RESPONSE_MS_MAX = 5_000;
+const RESPONSE_BYTES_MAX = 4_096;
 const EXPIRY_WARNING_MS_MAX = 15 * 24 * 3_600_000;
 
 /**
@@ -18,12 +18,12 @@ const EXPIRY_WARNING_MS_MAX = 15 * 24 * 3_600_000;
  * @param tracker the `host:port` to which the daemon is connected.
  */
 export async function checkGateway(url: string, tracker: string | null = null): Promise<Finding> {
-  const answer = await askForSession(url).catch((error: NodeJS.ErrnoException) =>
+  const answer = await probeGateway(url).catch((error: NodeJS.ErrnoException) =>
     error.code === 'ABORT_ERR' ? 'timed out' : (error.code ?? 'no answer'),
   );
   if (typeof answer === 'string' || answer.hasQuorum === null) {
     const why = typeof answer === 'string' ? answer : `another program answers, with HTTP ${answer.status}`;
-    return warn(CHECK, 'TIMEOUT', `no gateway answers at ${url} (${why})`, howToReach(url, tracker));
+    return warn(CHECK, 'TIMEOUT', `no gateway answers at ${url} (${why})`, unreachableGatewayAdvice(url, tracker));
   }
   if (!answer.hasQuorum) {
     return warn(CHECK, 'NO_QUORUM', `${url} answers, but reaches too few trackers`, "The gateway's log says why.");
@@ -46,19 +46,19 @@ export async function checkGateway(url: string, tracker: string | null = null): 
  * Returns advice for an unreachable gateway. In the server's own network, a router without hairpin NAT hides a gateway
  * that works for everybody else.
  */
-export function howToReach(url: string, tracker: string | null): string {
+export function unreachableGatewayAdvice(url: string, tracker: string | null): string {
   const advice =
     'Links and phones need it. Check that mt server or mt gateway runs there, that this is still its address, and that its router, proxy and firewall pass this port.';
-  const isInside = tracker !== null && reachOf(`https://${tracker}`) === 'private' && reachOf(url) === 'public';
+  const isInside = tracker !== null && urlReachability(`https://${tracker}`) === 'private' && urlReachability(url) === 'public';
   return isInside
     ? `${advice} If it opens from another network, turn on NAT loopback in this network's router (docs/networking.md).`
     : advice;
 }
 
 /** Requests /api/session, which needs no login. An invalid certificate is reported, not refused. */
-async function askForSession(url: string) {
+async function probeGateway(url: string) {
   const get = url.startsWith('https:') ? getSecure : getPlain;
-  const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(ANSWER_MS_MAX) };
+  const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(RESPONSE_MS_MAX) };
   const request = get(`${url}/api/session`, options).on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   const { socket } = response;
@@ -67,7 +67,7 @@ async function askForSession(url: string) {
   let text = '';
   for await (const chunk of response) {
     text += chunk;
-    if (text.length > ANSWER_BYTES_MAX) break;
+    if (text.length > RESPONSE_BYTES_MAX) break;
   }
   const quorum = /"has_quorum":(true|false)/.exec(text)?.[1];
   return { status: response.statusCode, distrust, expiry, hasQuorum: quorum === undefined ? null : quorum === 'true' };

@@ -2,7 +2,7 @@
 
 import { orNull } from '../../codec/or-null.ts';
 import { formatDuration } from '../render/units.ts';
-import { isOverdue, OVERDUE, offsiteStatus } from '../server/offsite/status.ts';
+import { isOverdue, OVERDUE_MESSAGE, offsiteStatus } from '../server/offsite/status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
 const ADVICE = 'See: mt offsite. To make a copy now: mt offsite run';
@@ -20,7 +20,7 @@ export function checkOffsiteCopy(stored: readonly string[] = []): Finding[] {
   const { state, problem, groups } = status;
   if (state === 'off') return [];
   if (isOverdue(status) || status.damaged) {
-    const detail = [isOverdue(status) && OVERDUE, state === 'running' && 'One is under way.', problem];
+    const detail = [isOverdue(status) && OVERDUE_MESSAGE, state === 'running' && 'One is under way.', problem];
     return [bad('offsite', 'NEEDS_ATTENTION', detail.filter(Boolean).join(' '), ADVICE)];
   }
   const uncopied = groups.flatMap(({ group_id, reason }) =>

@@ -4,9 +4,9 @@ import { DAY_MS } from '../../codec/time.ts';
 import { formatDuration, formatSize } from '../render/units.ts';
 import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
-import { measure } from '../server/measures.ts';
+import { measureServer } from '../server/measures.ts';
 import { packageWarnings } from '../server/packages.ts';
-import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../server/status.ts';
+import { type ProgramStatus, type ServerStatus, type ServerWarning, errorSentenceOf } from '../server/status.ts';
 import { withStoreWarnings } from '../server/store-warnings.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
@@ -29,13 +29,13 @@ const CHECK_OF: Readonly<Record<string, string>> = {
  */
 export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Promise<Finding[]> {
   const answer = await currentStatus();
-  const status = answer && (await withStoreWarnings(answer, { signal, asksStore: true }));
+  const status = answer && (await withStoreWarnings(answer, { signal, queriesStore: true }));
   if (status)
     return [
       ...checkPrograms(status),
       ...checkStore(status),
       ...(await checkAccounts(status)),
-      ...[...furtherWarnings(status), ...measure(status, Date.now()).warnings, ...(await packageWarnings())].map(
+      ...[...furtherWarnings(status), ...measureServer(status, Date.now()).warnings, ...(await packageWarnings())].map(
         ofWarning,
       ),
       ...(status.backup_problem ? [] : [checkBackup(status, Date.now())]),
@@ -45,7 +45,7 @@ export async function checkServer(hasDaemon: boolean, signal: AbortSignal): Prom
   const failure = readDocument('failure');
   const others = [...damageWarnings().map(ofWarning), ...checkOffsiteCopy()];
   if (options === null || (hasDaemon && failure === null && options.backup === undefined)) return others;
-  const why = failure ? `: ${sentenceOf(failure)}` : options.backup ? ', so it makes no backups' : '';
+  const why = failure ? `: ${errorSentenceOf(failure)}` : options.backup ? ', so it makes no backups' : '';
   const finding = hasDaemon ? warn : bad;
   return [finding('server', 'DAEMON_UNREACHABLE', `it is not running${why}`, 'Start it: mt server start'), ...others];
 }

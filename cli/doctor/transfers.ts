@@ -1,9 +1,9 @@
 // The checks of `mt doctor` on how files travel: whether some wait for a holder that is online and cannot be reached, and the tunnel.
 
 import { hasCause } from '../../codec/causes/causes.ts';
-import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/causes/unreached.ts';
-import { type Ask, foldersIfKnown } from '../client/folders.ts';
-import { unanswered } from '../client/unanswered.ts';
+import { MTU_DIAGNOSIS, MTU_ADVICE } from '../../codec/causes/unreached.ts';
+import { type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { bad, type Finding, good, howToStartRelay, type PortCheck, warn } from './checks.ts';
 
 /** The most files whose holders are looked up. */
@@ -16,8 +16,8 @@ interface Waiting {
 }
 
 /** Checks the tunnel, and the reachability of holders. @param port null if the tracker could not be queried. */
-export async function checkTransfers(ask: Ask, port: PortCheck | null): Promise<Finding[]> {
-  return [...checkTunnel(port?.tunnel), ...(await checkHolders(ask, port))];
+export async function checkTransfers(rpc: DaemonRpc, port: PortCheck | null): Promise<Finding[]> {
+  return [...checkTunnel(port?.tunnel), ...(await checkHolders(rpc, port))];
 }
 
 function checkTunnel(tunnel: PortCheck['tunnel']): Finding[] {
@@ -28,11 +28,11 @@ function checkTunnel(tunnel: PortCheck['tunnel']): Finding[] {
   ];
 }
 
-async function checkHolders(ask: Ask, port: PortCheck | null): Promise<Finding[]> {
-  for (const waiting of (await waitingFiles(ask)).slice(0, LOOKUPS_MAX)) {
+async function checkHolders(rpc: DaemonRpc, port: PortCheck | null): Promise<Finding[]> {
+  for (const waiting of (await waitingFiles(rpc)).slice(0, LOOKUPS_MAX)) {
     const { group_id, file_name } = waiting;
     // The holder may have gone offline since the last attempt.
-    const answer = await ask('list_seeders', { group_id, file_name }).catch(unanswered);
+    const answer = await rpc('list_seeders', { group_id, file_name }).catch(nullOnFailure);
     const holder = answer?.seeders.find(({ complete }) => complete);
     if (!holder) continue;
     const [cause, advice] = diagnose(waiting, port);
@@ -42,9 +42,9 @@ async function checkHolders(ask: Ask, port: PortCheck | null): Promise<Finding[]
   return [];
 }
 
-async function waitingFiles(ask: Ask): Promise<Waiting[]> {
-  const folders = (await foldersIfKnown(ask).catch(unanswered)) ?? [];
-  const downloads = (await ask('show_downloads', {}).catch(unanswered))?.downloads ?? [];
+async function waitingFiles(rpc: DaemonRpc): Promise<Waiting[]> {
+  const folders = (await foldersIfKnown(rpc).catch(nullOnFailure)) ?? [];
+  const downloads = (await rpc('show_downloads', {}).catch(nullOnFailure))?.downloads ?? [];
   return [
     ...folders.flatMap(({ group_id, troubles }) =>
       troubles.flatMap(({ file, cause }) => (file === null ? [] : { group_id, file_name: file, cause })),
@@ -54,7 +54,7 @@ async function waitingFiles(ask: Ask): Promise<Waiting[]> {
 }
 
 function diagnose(waiting: Waiting, port: PortCheck | null): [cause: string, advice: string] {
-  if (hasCause(waiting, 'large_packets')) return [LARGE_LOST, LARGE_LOST_ADVICE];
+  if (hasCause(waiting, 'large_packets')) return [MTU_DIAGNOSIS, MTU_ADVICE];
   if (port?.relays === 0) return ['no direct connection succeeds, and there is no relay', howToStartRelay(port)];
   return [
     'neither a direct connection nor a relay has worked',

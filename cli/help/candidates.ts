@@ -11,7 +11,7 @@ import { visible } from '../input/definitions.ts';
 import { COMMAND_NAMES, commandNamed, flagsOfActions, loadCommand, resolveLine } from './command-table.ts';
 
 /** The daemon's lists. Each is empty if it is unavailable, or nobody is logged in. */
-export interface Lists {
+export interface CompletionSources {
   groups(): Promise<readonly string[]>;
   members(group: string): Promise<readonly string[]>;
   requests(group: string): Promise<readonly string[]>;
@@ -44,7 +44,7 @@ const NONE: Candidates = { words: [], paths: false };
  * @param before the line's whole words, without `mt`.
  * @param current the unfinished word, perhaps empty.
  */
-export async function candidatesFor(before: readonly string[], current: string, lists: Lists): Promise<Candidates> {
+export async function candidatesFor(before: readonly string[], current: string, lists: CompletionSources): Promise<Candidates> {
   if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
   if (before[0] === 'help') return startingWith(current, await helpTopics(before.slice(1)));
   const typed = commandNamed(before[0]!);
@@ -88,7 +88,7 @@ async function valuesOf(
   name: string,
   argument: string,
   given: readonly string[],
-  lists: Lists,
+  lists: CompletionSources,
 ): Promise<readonly string[]> {
   const group = given[0]!;
   const ofGroup = (rows: readonly { group_id: string; file_name: string }[]) =>

@@ -5,7 +5,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Interfaces } from '@oclif/core';
-import { BaseCommand, type MtCommandClass, type Subject } from '../common/base-command.ts';
+import { BaseCommand, type MtCommandClass, type HelpSection } from '../common/base-command.ts';
 import { positionalIndexes } from '../input/arguments.ts';
 import { visible } from '../input/definitions.ts';
 
@@ -48,7 +48,7 @@ export const EVERYDAY_COMMANDS: readonly string[] = [
 type Family = string | readonly [names: string, summary: string];
 
 /** The tasks of `mt help all`, in order. A command that is not named here follows the others of its subject. */
-const TASKS: Readonly<Record<Subject, { readonly title: string; readonly families: readonly Family[] }>> = {
+const TASKS: Readonly<Record<HelpSection, { readonly title: string; readonly families: readonly Family[] }>> = {
   ACCOUNT: {
     title: 'Join and log in',
     families: [
@@ -140,7 +140,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
 
 export interface Task {
   readonly title: string;
-  readonly commands: readonly Named[];
+  readonly commands: readonly NamedCommand[];
   readonly lines: readonly { readonly names: readonly string[]; readonly summary: string }[];
 }
 
@@ -158,16 +158,16 @@ export async function loadCommand(name: string): Promise<MtCommandClass> {
   return module.default;
 }
 
-export type Named = readonly [name: string, command: MtCommandClass];
+export type NamedCommand = readonly [name: string, command: MtCommandClass];
 
 /** Loads a command's actions; most have none. */
-export async function loadActions(name: string): Promise<Named[]> {
+export async function loadActions(name: string): Promise<NamedCommand[]> {
   const names = (await loadCommand(name)).actions.map((action) => `${name} ${action}`);
   return Promise.all(names.map(async (one) => [one, await loadCommand(one)] as const));
 }
 
 /** Loads every command, each followed by its actions. */
-export async function loadAll(): Promise<Named[]> {
+export async function loadAllCommands(): Promise<NamedCommand[]> {
   const all = COMMAND_NAMES.map(async (name) => [
     [name, await loadCommand(name)] as const,
     ...(await loadActions(name)),
@@ -176,7 +176,7 @@ export async function loadAll(): Promise<Named[]> {
 }
 
 /** A command or action, and the words that are its own. */
-export interface Line {
+export interface ResolvedLine {
   readonly name: string;
   readonly command: MtCommandClass;
   readonly argv: readonly string[];
@@ -190,7 +190,7 @@ export async function resolveLine(
   name: string,
   words: readonly string[],
   { usesDefault }: { usesDefault: boolean },
-): Promise<Line> {
+): Promise<ResolvedLine> {
   const command = await loadCommand(name);
   if (command.actions.length === 0) return { name, command, argv: words };
   // Only the actions know which of their flags take a value, and the usual line needs just one of them loaded.

@@ -6,34 +6,34 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
-import type { Lists } from './candidates.ts';
+import type { CompletionSources } from './candidates.ts';
 import type { NamedIds } from './meant-ids.ts';
 
 /** After this long, the user has typed the word anyway. */
-const ANSWER_MS = 1_500;
+const TIMEOUT_MS = 1_500;
 
-export function daemonLists(socket: string): Lists {
+export function daemonLists(socket: string): CompletionSources {
   return {
-    groups: async () => (await ask(socket, 'list_groups', {}))?.groups.map((row) => row.group_id) ?? [],
+    groups: async () => (await rpc(socket, 'list_groups', {}))?.groups.map((row) => row.group_id) ?? [],
     members: async (group_id) =>
-      (await ask(socket, 'list_members', { group_id }))?.members.map((row) => row.user_id) ?? [],
+      (await rpc(socket, 'list_members', { group_id }))?.members.map((row) => row.user_id) ?? [],
     requests: async (group_id) =>
-      (await ask(socket, 'list_requests', { group_id }))?.requests.map((row) => row.user_id) ?? [],
-    files: async (group_id) => (await ask(socket, 'list_files', { group_id }))?.files.map((row) => row.file_name) ?? [],
-    downloads: async () => (await ask(socket, 'show_downloads', {}))?.downloads ?? [],
-    shares: async () => (await ask(socket, 'show_shares', {}))?.shares ?? [],
-    sessions: async () => (await ask(socket, 'list_sessions', {}))?.sessions.map((row) => row.session) ?? [],
+      (await rpc(socket, 'list_requests', { group_id }))?.requests.map((row) => row.user_id) ?? [],
+    files: async (group_id) => (await rpc(socket, 'list_files', { group_id }))?.files.map((row) => row.file_name) ?? [],
+    downloads: async () => (await rpc(socket, 'show_downloads', {}))?.downloads ?? [],
+    shares: async () => (await rpc(socket, 'show_shares', {}))?.shares ?? [],
+    sessions: async () => (await rpc(socket, 'list_sessions', {}))?.sessions.map((row) => row.session) ?? [],
   };
 }
 
 export function daemonNames(socket: string): NamedIds {
   return {
     group_id: async () =>
-      (await ask(socket, 'list_groups', {}))?.groups.map((row) => ({ id: row.group_id, name: row.display_name })) ?? [],
+      (await rpc(socket, 'list_groups', {}))?.groups.map((row) => ({ id: row.group_id, name: row.display_name })) ?? [],
     user_id: async (user_id) => {
       const [listed, found] = await Promise.all([
-        ask(socket, 'list_colleagues', {}),
-        ask(socket, 'find_user', { user_id }),
+        rpc(socket, 'list_colleagues', {}),
+        rpc(socket, 'find_user', { user_id }),
       ]);
       const colleagues = listed?.colleagues.map((row) => ({ id: row.user_id, name: row.display_name })) ?? [];
       return found?.similar ? [...colleagues, { id: found.similar, name: null }] : colleagues;
@@ -42,15 +42,15 @@ export function daemonNames(socket: string): NamedIds {
 }
 
 export async function daemonFolders(socket: string): Promise<FolderRoot[]> {
-  return (await ask(socket, 'list_folder_roots', {}))?.folders ?? [];
+  return (await rpc(socket, 'list_folder_roots', {}))?.folders ?? [];
 }
 
-async function ask<M extends ControlMethod>(
+async function rpc<M extends ControlMethod>(
   socket: string,
   method: M,
   params: Params<ControlApi, M>,
 ): Promise<Result<ControlApi, M> | null> {
-  const options = { signal: AbortSignal.timeout(ANSWER_MS), timeoutMs: ANSWER_MS };
+  const options = { signal: AbortSignal.timeout(TIMEOUT_MS), timeoutMs: TIMEOUT_MS };
   try {
     using client = closing(await ControlClient.open(socket, options));
     return await client.call(method, params, options);

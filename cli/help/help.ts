@@ -8,7 +8,7 @@ import { CommandHelp } from '@oclif/core/help';
 import type { ErrorCode } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
-import { byExit } from '../common/error-sets.ts';
+import { groupByExit } from '../common/error-sets.ts';
 import { unknownAction } from '../common/parent-command.ts';
 import { columnsOf, print } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
@@ -68,7 +68,7 @@ class MtCommandHelp extends CommandHelp {
   #exits(): [string, string][] {
     return [
       ['0', 'done'],
-      ...byExit(this.#class.errors).map(([exit, codes]): [string, string] => [`${exit}`, codes.join(', ')]),
+      ...groupByExit(this.#class.errors).map(([exit, codes]): [string, string] => [`${exit}`, codes.join(', ')]),
     ];
   }
 }

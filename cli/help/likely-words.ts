@@ -71,7 +71,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Each word with the command that it means. */
-export const LIKELY_WORDS: ReadonlyMap<string, string> = new Map(
+export const COMMAND_SYNONYMS: ReadonlyMap<string, string> = new Map(
   Object.entries(MEANT).flatMap(([command, words]) => words.map((word): [string, string] => [word, command])),
 );
 
@@ -83,6 +83,6 @@ const VERBS: readonly (readonly [typed: string, beginnings: readonly string[]])[
   ['recover undelete revert', ['restore_']],
 ];
 
-export const LIKELY_VERBS: ReadonlyMap<string, readonly string[]> = new Map(
+export const VERB_SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map(
   VERBS.flatMap(([typed, beginnings]) => typed.split(' ').map((verb) => [verb, beginnings] as const)),
 );

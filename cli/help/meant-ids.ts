@@ -3,9 +3,9 @@
 import * as v from 'valibot';
 import { type ErrorCode, MtError, withCommand } from '../../codec/errors.ts';
 import { idSchema } from '../../codec/ids.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 import { positionals } from './candidates.ts';
-import type { Line } from './command-table.ts';
+import type { ResolvedLine } from './command-table.ts';
 
 export interface NamedId {
   readonly id: string;
@@ -24,9 +24,9 @@ const MISSING: Readonly<Record<keyof NamedIds, ErrorCode>> = { group_id: 'NO_SUC
  * Returns the error with a corrected command line, if an argument matches the display name or id of exactly one group
  * or person, ignoring case. Otherwise returns null.
  */
-export async function withMeantId(
+export async function withIdSuggestion(
   error: MtError,
-  { name, command, argv }: Line,
+  { name, command, argv }: ResolvedLine,
   known: NamedIds,
 ): Promise<MtError | null> {
   const given = positionals(argv, command);
@@ -42,7 +42,7 @@ export async function withMeantId(
     return new MtError(
       error.code,
       error.reason,
-      withCommand('Commands take the id. Did you mean: ', `mt ${name} ${meant.map(quoted).join(' ')}`),
+      withCommand('Commands take the id. Did you mean: ', `mt ${name} ${meant.map(quoteForShell).join(' ')}`),
     );
   }
   return null;

@@ -6,10 +6,10 @@ import { type ErrorCode, MtError, withCommand } from '../../codec/errors.ts';
 import type { MtCommandClass } from '../common/base-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import { didYouMean } from '../input/did-you-mean.ts';
-import { foldersAround, workingDirectory } from '../input/group-paths.ts';
-import { quoted } from '../render/quoted.ts';
-import { candidatesFor, type Lists, positionals } from './candidates.ts';
-import type { Line } from './command-table.ts';
+import { foldersContaining, workingDirectory } from '../input/group-paths.ts';
+import { quoteForShell } from '../render/quoted.ts';
+import { candidatesFor, type CompletionSources, positionals } from './candidates.ts';
+import type { ResolvedLine } from './command-table.ts';
 
 /** Which argument each error is about. */
 const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
@@ -27,10 +27,10 @@ const FOR_READERS: ReadonlySet<string> = new Set(['--json', '--quiet', '--full',
 /**
  * Returns the error with a corrected command line, if a similar name exists. Only errors about a name query the daemon.
  */
-export async function withNearName(
+export async function withNameSuggestion(
   error: MtError,
-  { name, command, argv }: Line,
-  lists: () => Lists,
+  { name, command, argv }: ResolvedLine,
+  lists: () => CompletionSources,
   folders: () => Promise<FolderRoot[]>,
 ): Promise<MtError> {
   const at = Object.keys(command.args).indexOf(ARGUMENT_OF[error.code] ?? '');
@@ -40,7 +40,7 @@ export async function withNearName(
     ['NO_SUCH_GROUP', 'NO_SUCH_SHARE'].includes(error.code) && fitsBehindGroup(command, given.length);
   const group = mayLackGroup ? groupOfFolder(await folders()) : undefined;
   if (group !== undefined && didYouMean(given[0]!, [group, ...(await lists().groups())]) === undefined) {
-    const meant = [group, ...argv.filter((one) => !FOR_READERS.has(one))].map(quoted);
+    const meant = [group, ...argv.filter((one) => !FOR_READERS.has(one))].map(quoteForShell);
     return new MtError(error.code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
   }
   const typed = given[at];
@@ -59,7 +59,7 @@ export async function withNearName(
     positionals(argv.slice(0, i + 1), command).length === positionals(argv.slice(0, i), command).length;
   const flags = argv.filter(isFlagWord).filter((one) => one !== '--');
   const line = needsEnd ? [...given.slice(0, at), ...flags, '--', near, ...given.slice(at + 1)] : argv.with(word, near);
-  const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoted);
+  const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoteForShell);
   return new MtError(code, error.reason, withCommand('Did you mean: ', `mt ${name} ${meant.join(' ')}`));
 }
 
@@ -72,6 +72,6 @@ function fitsBehindGroup(command: MtCommandClass, count: number): boolean {
 /** The group whose folder the user is in, if there is just one. */
 function groupOfFolder(folders: readonly FolderRoot[]): string | undefined {
   const here = workingDirectory();
-  const around = here === null ? [] : foldersAround(folders, here);
+  const around = here === null ? [] : foldersContaining(folders, here);
   return around.length === 1 ? around[0]!.group_id : undefined;
 }

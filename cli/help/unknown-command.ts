@@ -3,7 +3,7 @@ import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { nearestCommandWord } from '../input/did-you-mean.ts';
 import { COMMAND_NAMES } from './command-table.ts';
-import { LIKELY_VERBS, LIKELY_WORDS } from './likely-words.ts';
+import { VERB_SYNONYMS, COMMAND_SYNONYMS } from './likely-words.ts';
 
 /**
  * Returns the USAGE error for an unknown command, with a suggestion.
@@ -22,9 +22,9 @@ export function unknownCommand(word: string, before = ''): MtError {
 }
 
 function nearestCommand(word: string): string | undefined {
-  const known = [...COMMAND_NAMES, ...LIKELY_WORDS.keys()];
+  const known = [...COMMAND_NAMES, ...COMMAND_SYNONYMS.keys()];
   const [verb = '', ...nouns] = word.toLowerCase().split(/[-_]/);
-  const reworded = (nouns.length > 0 ? (LIKELY_VERBS.get(verb) ?? []) : []).map((other) => other + nouns.join('_'));
+  const reworded = (nouns.length > 0 ? (VERB_SYNONYMS.get(verb) ?? []) : []).map((other) => other + nouns.join('_'));
   const likely = [word, ...reworded].find((one) => known.includes(one)) ?? nearestCommandWord(word, known);
-  return likely === undefined ? undefined : (LIKELY_WORDS.get(likely) ?? likely);
+  return likely === undefined ? undefined : (COMMAND_SYNONYMS.get(likely) ?? likely);
 }

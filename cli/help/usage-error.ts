@@ -7,7 +7,7 @@ import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { visible } from '../input/definitions.ts';
 import { didYouMean } from '../input/did-you-mean.ts';
-import { type Line, loadActions } from './command-table.ts';
+import { type ResolvedLine, loadActions } from './command-table.ts';
 
 /** Fields by which oclif's parse errors differ: missing arguments are objects, surplus ones strings, unknown flags `flags`. */
 interface ParseErrorFields {
@@ -15,7 +15,7 @@ interface ParseErrorFields {
   flags?: readonly string[];
 }
 
-export async function usageError(error: CLIError, { name, command, argv }: Line): Promise<MtError> {
+export async function usageError(error: CLIError, { name, command, argv }: ResolvedLine): Promise<MtError> {
   const { args, flags } = error as CLIError & ParseErrorFields;
   const help = `See how to use it with: mt help ${name}`;
   // A surplus word may be part of a password (with a leading dash or a space), so it is not echoed.

@@ -8,20 +8,20 @@ import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { homeDir } from '../../codec/system/base/places.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 
 /**
  * Detects swapped arguments in a command that takes the path before the group, unlike download_file.
  * @throws MtError PATH_NOT_FOUND with the line that was probably meant.
  */
-export function requireOrder(command: string, [path, groupId]: readonly [string, string]): void {
+export function requirePathBeforeGroup(command: string, [path, groupId]: readonly [string, string]): void {
   // A dot is rare in a group's name, and a folder may be called like one.
   const isLikely = !path.includes('.') && v.is(idSchema, path);
   if (!isLikely || existsSync(path) || !existsSync(groupId)) return;
   throw new MtError(
     'PATH_NOT_FOUND',
     `${path} does not exist here`,
-    `Did you mean: mt ${command} ${quoted(groupId)} ${path}`,
+    `Did you mean: mt ${command} ${quoteForShell(groupId)} ${path}`,
   );
 }
 
@@ -30,7 +30,7 @@ export function requireOrder(command: string, [path, groupId]: readonly [string,
  * @returns the path with its symlinks resolved.
  * @throws MtError INVALID_ARGUMENT
  */
-export async function requireNotEverything(path: string): Promise<string> {
+export async function requireNotHomeOrRoot(path: string): Promise<string> {
   const real = await realpath(path).catch(() => path);
   const home = homeDir(process.env);
   if (real !== (await realpath(home).catch(() => home)) && real !== dirname(real)) return real;

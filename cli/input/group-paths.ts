@@ -9,8 +9,8 @@ import { printable } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { expandPath, resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { unescapeBidi } from '../../codec/text/bidi.ts';
-import { type Ask, unlessTooOld } from '../client/folders.ts';
-import { quoted } from '../render/quoted.ts';
+import { type DaemonRpc, unlessTooOld } from '../client/folders.ts';
+import { quoteForShell } from '../render/quoted.ts';
 
 export interface GroupPath {
   /** With `/` as separator; '' is the top of the group. */
@@ -34,7 +34,7 @@ export interface PathContext extends PathOptions {
   readonly groupId: string;
   /** The group's folders on this computer, absolute. */
   readonly roots: readonly string[];
-  readonly ask: Ask;
+  readonly rpc: DaemonRpc;
 }
 
 /**
@@ -104,24 +104,24 @@ async function readBarePath(text: string, context: PathContext): Promise<string>
   throw new MtError(
     'INVALID_ARGUMENT',
     `"${printable(text)}" is ambiguous: ${context.groupId} has both ${fromHere} and ${fromTop}`,
-    `Type ${quoted(`./${text}`)} for the one in this directory, or ${quoted(`${top}/${fromTop}${slash}`)} for the one at the top.`,
+    `Type ${quoteForShell(`./${text}`)} for the one in this directory, or ${quoteForShell(`${top}/${fromTop}${slash}`)} for the one at the top.`,
   );
 }
 
 /** Whether the group or its folder on this disk has an entry at this path. */
 export async function entryExists(path: string, context: PathContext): Promise<boolean> {
-  const { groupId: group_id, roots, ask } = context;
+  const { groupId: group_id, roots, rpc } = context;
   if (pathProblem(path) !== null) return false;
   if (roots.some((root) => isOnDisk(join(root, path)))) return true;
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  const listed = await unlessTooOld(ask('list_entries', { group_id, ...query }));
+  const listed = await unlessTooOld(rpc('list_entries', { group_id, ...query }));
   if (listed !== null && listed.entries.length > 0) return true;
   const hasPath = (rows: readonly { file_name: string | null }[] = []): boolean =>
     rows.some(({ file_name }) => file_name !== null && isAtOrBelow(pathOfFileName(file_name), path));
-  if (listed === null && hasPath((await ask('list_files', { group_id })).files)) return true;
+  if (listed === null && hasPath((await rpc('list_files', { group_id })).files)) return true;
   if (!context.includeRemoved) return false;
-  if (hasPath((await unlessTooOld(ask('history', { group_id, file_name: null, after: null })))?.events)) return true;
-  return hasPath((await unlessTooOld(ask('list_files', { group_id, removed: true })))?.files);
+  if (hasPath((await unlessTooOld(rpc('history', { group_id, file_name: null, after: null })))?.events)) return true;
+  return hasPath((await unlessTooOld(rpc('list_files', { group_id, removed: true })))?.files);
 }
 
 export function isAtOrBelow(path: string, directory: string): boolean {
@@ -129,7 +129,7 @@ export function isAtOrBelow(path: string, directory: string): boolean {
 }
 
 /** The folders that contain a path on this disk. Of nested folders, only the innermost. */
-export function foldersAround(folders: readonly FolderRoot[], absolute: string): FolderRoot[] {
+export function foldersContaining(folders: readonly FolderRoot[], absolute: string): FolderRoot[] {
   const around = folders.filter(({ path }) => pathBelow([path], absolute) !== null);
   const lengthMax = Math.max(...around.map(({ path }) => path.length));
   return around.filter(({ path }) => path.length === lengthMax);
@@ -160,14 +160,14 @@ function cleanPath(text: string): string {
 function problemOf(path: string): string | null {
   if (path.split('/').includes('..')) return 'It has ".." in it.';
   const slashed = path.replaceAll('\\', '/');
-  if (slashed !== path && pathProblem(slashed) === null) return `Write it with slashes: ${quoted(slashed)}`;
+  if (slashed !== path && pathProblem(slashed) === null) return `Write it with slashes: ${quoteForShell(slashed)}`;
   const problem = pathProblem(path);
   return problem && `${problem}.`;
 }
 
 /** The path in the group of the single share that is stored at this place. */
-async function sharedAt(absolute: string, { groupId, ask }: PathContext): Promise<string | null> {
-  const { shares } = await ask('show_shares', {});
+async function sharedAt(absolute: string, { groupId, rpc }: PathContext): Promise<string | null> {
+  const { shares } = await rpc('show_shares', {});
   const spellings = spellingsOf(absolute);
   const share = shares.find((row) => row.group_id === groupId && spellings.includes(row.path));
   return share ? pathOfFileName(share.file_name) : null;

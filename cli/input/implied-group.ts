@@ -3,8 +3,8 @@
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
-import { type Ask, folderRoots } from '../client/folders.ts';
-import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
+import { type DaemonRpc, folderRoots } from '../client/folders.ts';
+import { entryExists, foldersContaining, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
 
 /** The most groups that an error lists. */
 const GROUPS_LISTED_MAX = 5;
@@ -23,14 +23,14 @@ export interface GrouplessLine {
  * @returns null if the first word is that group, so that another argument is missing.
  * @throws MtError USAGE if there is no single such group.
  */
-export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<string | null> {
+export async function groupForShortLine(line: GrouplessLine, rpc: DaemonRpc): Promise<string | null> {
   const needsGroup = (why: string): MtError => new MtError('USAGE', `${line.name} needs <group_id>`, why);
-  const groups = await candidates(line, ask).catch((error: unknown) => {
+  const groups = await candidates(line, rpc).catch((error: unknown) => {
     if (!isMtError(error, 'DAEMON_UNREACHABLE', 'NOT_LOGGED_IN')) throw error;
     throw needsGroup(`${error.message}, so the group cannot be inferred. ${error.suggestion ?? ''}`.trimEnd());
   });
   const isGroup = line.first !== undefined && groups.includes(line.first);
-  if (groups.length === 1) return isGroup && !(await namesPath(line, groups[0]!, ask)) ? null : groups[0]!;
+  if (groups.length === 1) return isGroup && !(await namesPath(line, groups[0]!, rpc)) ? null : groups[0]!;
   if (isGroup) return null;
   if (groups.length === 0) throw needsGroup('You are not in any group yet. See them all with: mt list_groups');
   const more = groups.length > GROUPS_LISTED_MAX ? ', …' : '';
@@ -46,13 +46,13 @@ export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<
 export async function groupForPathLine(
   line: GrouplessLine & { first: string },
   folders: () => Promise<FolderRoot[]>,
-  ask: Ask,
+  rpc: DaemonRpc,
 ): Promise<string | null> {
   try {
     if ((await folders()).some(({ group_id }) => group_id === line.first)) return null;
-    if (await groupExists(line.first, ask)) return null;
-    const groups = await candidates(line, ask);
-    return groups.length === 1 && (await namesPath(line, groups[0]!, ask)) ? groups[0]! : null;
+    if (await groupExists(line.first, rpc)) return null;
+    const groups = await candidates(line, rpc);
+    return groups.length === 1 && (await namesPath(line, groups[0]!, rpc)) ? groups[0]! : null;
   } catch (error) {
     // The command reports any other error, after it has checked its options.
     if (!isMtError(error) || isMtError(error, 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT', 'INTERRUPTED'))
@@ -62,29 +62,29 @@ export async function groupForPathLine(
 }
 
 /** Reports whether a group exists. It uses `list_locks`, whose result grows least with the group. */
-async function groupExists(group_id: string, ask: Ask): Promise<boolean> {
-  return (await ask('list_locks', { group_id }).catch(nullOn('NO_SUCH_GROUP'))) !== null;
+async function groupExists(group_id: string, rpc: DaemonRpc): Promise<boolean> {
+  return (await rpc('list_locks', { group_id }).catch(nullOn('NO_SUCH_GROUP'))) !== null;
 }
 
 /**
  * Returns the groups that the line may mean: by a typed path on disk, else by the working directory, else all of the
  * user's.
  */
-async function candidates({ first, takesPath }: GrouplessLine, ask: Ask): Promise<string[]> {
-  const folders = await folderRoots(ask);
+async function candidates({ first, takesPath }: GrouplessLine, rpc: DaemonRpc): Promise<string[]> {
+  const folders = await folderRoots(rpc);
   const typed = takesPath && first !== undefined && isDiskPath(first) ? resolveTypedPath(first, process.env) : null;
   for (const place of [typed, workingDirectory()]) {
-    const around = place === null ? [] : foldersAround(folders, place);
+    const around = place === null ? [] : foldersContaining(folders, place);
     if (around.length > 0) return [...new Set(around.map(({ group_id }) => group_id))];
   }
-  const { groups } = await ask('list_groups', {});
+  const { groups } = await rpc('list_groups', {});
   return groups.filter(({ standing }) => standing === 'owner' || standing === 'member').map(({ group_id }) => group_id);
 }
 
-async function namesPath({ first, takesPath }: GrouplessLine, groupId: string, ask: Ask): Promise<boolean> {
+async function namesPath({ first, takesPath }: GrouplessLine, groupId: string, rpc: DaemonRpc): Promise<boolean> {
   if (!takesPath || first === undefined) return false;
-  const roots = (await folderRoots(ask)).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
-  const context = { groupId, roots, ask, includeRemoved: true };
+  const roots = (await folderRoots(rpc)).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
+  const context = { groupId, roots, rpc, includeRemoved: true };
   try {
     return await entryExists((await readGroupPath(first, context)).path, context);
   } catch (error) {

@@ -1,31 +1,31 @@
 // Suggests the path that was probably meant, for commands that take directories too. It lists only the directories on the way.
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { Ask } from '../client/folders.ts';
-import { unanswered } from '../client/unanswered.ts';
+import type { DaemonRpc } from '../client/folders.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 import { childOf, lastNameOf } from '../render/paths.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 import { didYouMean } from './did-you-mean.ts';
 
 /**
  * Returns a `catch` handler that rethrows the error, with a suggestion for the first of these paths that the group
  * lacks.
  */
-export function withNearPath(ask: Ask, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
+export function withPathSuggestion(rpc: DaemonRpc, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
     for (const path of paths.filter((one) => one !== '')) {
-      const near = await nearPath(ask, groupId, path).catch(unanswered);
+      const near = await nearPath(rpc, groupId, path).catch(nullOnFailure);
       if (near === null) break;
-      if (near !== path) throw new MtError(error.code, error.reason, `Did you mean ${quoted(near)}?`);
+      if (near !== path) throw new MtError(error.code, error.reason, `Did you mean ${quoteForShell(near)}?`);
     }
     throw error;
   };
 }
 
-async function nearPath(ask: Ask, group_id: string, wrong: string): Promise<string | null> {
+async function nearPath(rpc: DaemonRpc, group_id: string, wrong: string): Promise<string | null> {
   let path = '';
   for (const name of wrong.split('/')) {
-    const { entries } = await ask('list_sizes', { group_id, path, cursor: null });
+    const { entries } = await rpc('list_sizes', { group_id, path, cursor: null });
     const names = entries.flatMap((entry) => (entry.path === path ? [] : lastNameOf(entry.path)));
     const near = names.includes(name) ? name : didYouMean(name, names);
     if (near === undefined) return null;

@@ -12,7 +12,7 @@ import { passwordSchema, requirePassword } from '../../codec/ids.ts';
 import { PASSWORD_BYTES_MAX } from '../../codec/limits.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../codec/text/new-password.ts';
-import { decodePassword, withoutMark } from '../../codec/text/typed-text.ts';
+import { decodePassword, stripBom } from '../../codec/text/typed-text.ts';
 import { print } from '../render/screen.ts';
 
 /** The most attempts at a prompt. If mt exited after one mistake, the user's next line would go to the shell. */
@@ -49,7 +49,7 @@ export async function readPassword(prompt: string, source: PasswordSource): Prom
   const { argument, fromStdin } = source;
   if (argument !== undefined && fromStdin) throw passwordGivenTwice();
   // `"$(cat file)"` keeps the byte order mark and the carriage return of a file from Windows.
-  if (argument !== undefined) return passwordOf(withoutMark(argument).replace(/\r$/, ''), [argument]);
+  if (argument !== undefined) return passwordOf(stripBom(argument).replace(/\r$/, ''), [argument]);
   if (fromStdin) {
     const { text, former } = await readStdin(PASSWORD_BYTES_MAX);
     return passwordOf(text, former);
@@ -96,7 +96,7 @@ export async function readPasswordChange(
 ): Promise<{ oldPassword: Password; newPassword: Password }> {
   if (source.fromStdin) {
     const { text, former } = await readStdin(2 * PASSWORD_BYTES_MAX);
-    const lines = text.split(/\r?\n/).map(withoutMark);
+    const lines = text.split(/\r?\n/).map(stripBom);
     if (lines.length !== 2) throw twoLinesNeeded('the present password, then the new one');
     return {
       oldPassword: passwordOf(
@@ -120,7 +120,7 @@ export async function readPasswordAndLines(
   needed: string,
 ): Promise<{ password: Password; lines: string[] }> {
   const { text, former } = await readStdin((1 + count) * PASSWORD_BYTES_MAX);
-  const [first, ...lines] = text.split(/\r?\n/).map(withoutMark);
+  const [first, ...lines] = text.split(/\r?\n/).map(stripBom);
   if (lines.length !== count) throw new MtError('USAGE', needed);
   const formerFirst = former.map((one) => one.split(/\r?\n/)[0]!);
   return { password: passwordOf(first!, formerFirst), lines };
@@ -132,7 +132,7 @@ export async function readCodeAndPassword(): Promise<{ code: string; password: P
   const end = text.lastIndexOf('\n');
   if (end === -1) throw twoLinesNeeded('the code, then the password');
   const password = passwordOf(
-    withoutMark(text.slice(end + 1)),
+    stripBom(text.slice(end + 1)),
     former.map((one) => one.slice(one.lastIndexOf('\n') + 1)),
   );
   return { code: text.slice(0, end), password };

@@ -4,8 +4,8 @@
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
-import { byExit } from '../common/error-sets.ts';
-import { actionSummaries, commandsByTask, loadAll, summaryOf, usageOf } from '../help/command-table.ts';
+import { groupByExit } from '../common/error-sets.ts';
+import { actionSummaries, commandsByTask, loadAllCommands, summaryOf, usageOf } from '../help/command-table.ts';
 import { ERROR_GUIDE } from '../help/error-guide.ts';
 import { visible } from '../input/definitions.ts';
 
@@ -25,7 +25,7 @@ interface Definition {
 
 /** Returns every manual page of `mt`. */
 export async function mtPages(): Promise<Page[]> {
-  const commands = await Promise.all((await loadAll()).map(([name, command]) => commandPage(name, command)));
+  const commands = await Promise.all((await loadAllCommands()).map(([name, command]) => commandPage(name, command)));
   return [await frontPage(), ...commands, errorsPage()];
 }
 
@@ -87,7 +87,7 @@ async function frontPage(): Promise<Page> {
 }
 
 function errorsPage(): Page {
-  const groups = byExit(Object.keys(EXIT_OF) as ErrorCode[]).map(([exit, codes]) => {
+  const groups = groupByExit(Object.keys(EXIT_OF) as ErrorCode[]).map(([exit, codes]) => {
     const entries = codes.map((code) => {
       const { means, why, todo } = ERROR_GUIDE[code];
       return `${tagged(code, `${means} ${why}`.replaceAll('`', ''))}\n.IP\n${roff(todo.replaceAll('`', ''))}`;
@@ -139,7 +139,7 @@ function exampleText(example: NonNullable<MtCommandClass['examples']>[number]): 
 }
 
 function exitList(errors: readonly ErrorCode[]): string {
-  const rows = byExit(errors).map(([exit, codes]) => tagged(String(exit), codes.join(', ')));
+  const rows = groupByExit(errors).map(([exit, codes]) => tagged(String(exit), codes.join(', ')));
   return [tagged('0', 'done'), ...rows].join('\n');
 }
 

@@ -95,7 +95,7 @@ export async function bundlePrograms(): Promise<Bundles> {
   }
   const wrapped = ['mt', 'supervisor', ...Object.keys(DAEMONS)];
   const all = [...assets].map(
-    ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? asFunction(text) : text] as const,
+    ([name, text]) => [`${name}.cjs`, wrapped.includes(name) ? wrapAsModule(text) : text] as const,
   );
   const files = Object.entries(FILES).map(([name, path]) => [name, readFileSync(join(ROOT, path))] as const);
   const page = [...ownFileReaders('web/', join(ROOT, 'dist/web'))].map(
@@ -105,7 +105,7 @@ export async function bundlePrograms(): Promise<Bundles> {
 }
 
 /** Wraps the text as Node wraps a module. One byte per character, so that V8 can read it in place. */
-export function asFunction(text: Buffer): Buffer {
+export function wrapAsModule(text: Buffer): Buffer {
   const body = text.toString().replace(/\n\/\/# sourceMappingURL=.*\n?$/, '');
   // esbuild leaves regular expressions and tagged templates unescaped, and Buffer.from would keep only each character's low byte.
   const escaped = body.replaceAll(
@@ -116,7 +116,7 @@ export function asFunction(text: Buffer): Buffer {
 }
 
 /** Builds V8's code cache, for a faster start. It is valid only for this system and processor. */
-export function keepCompiled(assets: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
+export function buildCodeCaches(assets: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
   const folder = mkdtempSync(join(tmpdir(), 'mt-warm-'));
   try {
     return new Map(

@@ -83,7 +83,7 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
   });
   const own = (folder: string, source: string) =>
     file(`${folder}/${basename(source)}`, readFileSync(join(ROOT, source)));
-  const link = (path: string) => ({ path, content: { link: basename(EXECUTABLE) }, mode: 0o777 });
+  const symlink = (path: string) => ({ path, content: { link: basename(EXECUTABLE) }, mode: 0o777 });
   const completion = (shell: string) =>
     execFileSync(process.execPath, [join(ROOT, 'cli/bin/mt.cjs'), 'completion', shell]);
   // On Debian, `mt` may be the tape program.
@@ -96,8 +96,8 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
   });
   return [
     { path: EXECUTABLE.slice(1), content: executable, mode: 0o755 },
-    link('usr/bin/mt-peerd'),
-    link('usr/bin/mt-trackerd'),
+    symlink('usr/bin/mt-peerd'),
+    symlink('usr/bin/mt-trackerd'),
     own('usr/lib/systemd/user', 'daemon/bin/mt-peerd.service'),
     file('usr/lib/systemd/user/mt-web.service', unitOfMt('cli/bin/mt-web.service')),
     own('usr/lib/systemd/system', 'cluster/bin/mt-trackerd@.service'),

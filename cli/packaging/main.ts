@@ -15,7 +15,7 @@ import {
 import { LAUNCHER_NAME } from '../../codec/system/desktop/menu-formats.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { type Entry, tar, zip } from './archives.ts';
-import { bundlePrograms, keepCompiled } from './bundles.ts';
+import { bundlePrograms, buildCodeCaches } from './bundles.ts';
 import { debianPackage } from './debian.ts';
 import { linuxExecutable, makeBlob } from './executable.ts';
 import { allLicences } from './licences.ts';
@@ -56,7 +56,7 @@ if (targets.some(({ system }) => system === 'windows') && !hasMakensis()) {
 
 async function packLinux(target: Target, node: string, folder: string): Promise<void> {
   const isHere = target.name === `${process.platform}-${process.arch}`;
-  const executable = await linuxExecutable(node, blobFor(target, isHere ? keepCompiled(programs) : new Map(), folder));
+  const executable = await linuxExecutable(node, blobFor(target, isHere ? buildCodeCaches(programs) : new Map(), folder));
   saveExecutable(target, executable);
   const architecture = target.processor === 'x64' ? 'amd64' : 'arm64';
   const [alone, archive, debian] = await Promise.all([

@@ -10,9 +10,9 @@ import { WaitingBar } from './folder/top-folder.tsx';
 import { AccountView } from './gateway/account.tsx';
 import { GetProgram } from './gateway/get-program.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
-import { Invited, Login, LogOut } from './gateway/login.tsx';
+import { InvitationDialog, Login, LogOut } from './gateway/login.tsx';
 import { renewSession, startSession } from './gateway/session.ts';
-import { Additions } from './people/additions.tsx';
+import { AdditionsBanner } from './people/additions.tsx';
 import { AppSetUp } from './people/app-set-up.tsx';
 import { GeneratedPasswordView } from './people/generated-password.tsx';
 import { FactorBanner } from './people/second-factor.tsx';
@@ -29,13 +29,13 @@ import {
   isLoading,
   isServerDown,
   localGroups,
-  place,
+  currentRoute,
   start,
-  trouble,
+  connectionProblem,
   userId,
 } from './state/store.ts';
 import { keepPageOnDrop } from './transfers/dropped.ts';
-import { clear } from './transfers/queue.ts';
+import { clearQueue } from './transfers/queue.ts';
 import { UploadQueue } from './transfers/queue-view.tsx';
 import { TransfersView } from './transfers/transfers.tsx';
 import { ComputerView, LogOutHere } from './views/computer.tsx';
@@ -43,7 +43,7 @@ import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
 import { HomeView } from './views/home.tsx';
 import { UpdateOffer } from './views/program.tsx';
-import { TroubleBar } from './views/trouble.tsx';
+import { ProblemBanner } from './views/trouble.tsx';
 import { Welcome } from './views/welcome.tsx';
 import { Icon, type IconName } from './widgets/icons.tsx';
 import { maskBidiInViews } from './widgets/mask-bidi.ts';
@@ -53,20 +53,20 @@ import { QuestionDialog } from './widgets/question.tsx';
 const Group = isGateway ? GatewayGroup : GroupView;
 
 function Page() {
-  if (!hasKey || trouble.value?.code === 'NO_KEY') return <NoKey />;
+  if (!hasKey || connectionProblem.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
   const hasGeneratedPassword = generatedPassword.value?.userId === userId.value;
   if (userId.value === null || firstRun.value !== null || hasGeneratedPassword) {
     return (
       <main class="narrow" tabIndex={-1}>
-        <TroubleBar />
+        <ProblemBanner />
         {hasGeneratedPassword ? <OwnPassword /> : isGateway ? <Login /> : <Welcome />}
         <QuestionDialog />
         <Notices dialog={null} />
       </main>
     );
   }
-  const [view = 'groups', group] = place.value;
+  const [view = 'groups', group] = currentRoute.value;
   return (
     <div class={`frame at-${view}`}>
       <nav class="side" aria-label="Groups">
@@ -101,11 +101,11 @@ function Page() {
         )}
       </nav>
       <main tabIndex={-1}>
-        <TroubleBar />
+        <ProblemBanner />
         <FactorBanner />
         {view !== 'server' && <HealthBanner />}
         {!isGateway && <UpdateOffer />}
-        <Additions />
+        <AdditionsBanner />
         {!isGateway && view !== 'computer' && <WaitingBar />}
         <UploadQueue verb={isGateway ? 'sent' : 'added'} />
         {isGateway && <RunningDownloads />}
@@ -115,8 +115,8 @@ function Page() {
         {view === 'account' && isGateway && <AccountView />}
         {view === 'server' && <ServerView />}
         {view === 'home' && <HomeView key={userId.value} />}
-        {view === 'groups' && <Arrival />}
-        {isGateway && <Invited />}
+        {view === 'groups' && <LandingView />}
+        {isGateway && <InvitationDialog />}
         <AppSetUp />
       </main>
       <QuestionDialog />
@@ -150,7 +150,7 @@ function BarLink(link: { to: string; icon: IconName; text: string; isHere: boole
 /** The user who has had a group open in this tab. */
 let arrivedId: string | null = null;
 effect(() => {
-  if (place.value[0] === 'group') arrivedId = userId.value;
+  if (currentRoute.value[0] === 'group') arrivedId = userId.value;
 });
 
 /**
@@ -158,12 +158,12 @@ effect(() => {
  * that list at the side, so they redirect: to Home when a user with several groups opens the page, and otherwise to the
  * first group.
  */
-function Arrival() {
+function LandingView() {
   const own = groups.value?.filter(({ standing }) => standing === 'owner' || standing === 'member');
   // A group with a folder here comes first, so the choice is the same with and without a tracker.
   const first = localGroups.value[0] ?? own?.[0]?.group_id;
   const isOnly = own?.length === 1;
-  const isForHome = place.value.length === 0 && own !== undefined && own.length > 1;
+  const isForHome = currentRoute.value.length === 0 && own !== undefined && own.length > 1;
   const isDecided = own !== undefined || isServerDown.value || groupsProblem.value !== null;
   useEffect(() => {
     const opens = matchMedia('(min-width: 861px)').matches || (isOnly && arrivedId !== userId.value);
@@ -200,7 +200,7 @@ keepPageOnDrop();
 // One user's uploads are neither shown to the next, nor sent in that user's name.
 let uploader: string | null = null;
 userId.subscribe((user) => {
-  if (user !== null && user !== uploader) clear();
+  if (user !== null && user !== uploader) clearQueue();
   uploader = user ?? uploader;
 });
 followGeneratedPassword();

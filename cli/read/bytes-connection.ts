@@ -5,14 +5,14 @@ import type { ByteSink } from '../../codec/content/file-tree.ts';
 import { BYTES_FRAME } from '../../codec/control/read-api.ts';
 import type { Pipe } from '../../codec/system/network/pipes.ts';
 import { readFrameHeader } from '../../codec/wire/frames.ts';
-import { connectOwn } from '../client/own-socket.ts';
+import { connectToOwnDaemon } from '../client/own-socket.ts';
 
 /** The read buffer's size: about what a Unix socket holds. */
 const BUFFER_SIZE = 256 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Connects like `connectOwn`, and routes file content to `sink`. If the sink fails, the connection is destroyed with
+ * Connects like `connectToOwnDaemon`, and routes file content to `sink`. If the sink fails, the connection is destroyed with
  * its error.
  */
 export function connectForBytes(path: string, sink: ByteSink): { socket: Duplex; pipe: Pipe | null } {
@@ -25,7 +25,7 @@ export function connectForBytes(path: string, sink: ByteSink): { socket: Duplex;
     );
     return false;
   };
-  const { socket, pipe } = connectOwn(path, { buffer, callback });
+  const { socket, pipe } = connectToOwnDaemon(path, { buffer, callback });
   const control: Duplex = new Duplex({
     read: () => {},
     write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),

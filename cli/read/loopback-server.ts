@@ -8,7 +8,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { FileTree } from '../../codec/content/file-tree.ts';
 import type { MtError } from '../../codec/errors.ts';
 import { sendText } from '../../codec/http/send-file.ts';
-import { answerOptions, serveWebDav } from '../../codec/http/webdav.ts';
+import { respondToOptions, serveWebDav } from '../../codec/http/webdav.ts';
 import { isOwnConnection } from '../../codec/system/network/connections.ts';
 
 const HOST = '127.0.0.1';
@@ -18,7 +18,7 @@ const HOST = '127.0.0.1';
 const KEEP_ALIVE_MS = 120_000;
 
 export class LoopbackServer {
-  readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (...call) => void this.#answer(...call));
+  readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (...call) => void this.#handleRequest(...call));
   /** The served trees, by the hash of their secret, so that a lookup's timing reveals nothing about the secret. */
   readonly #trees = new Map<string, FileTree>();
   readonly #isOwn = new WeakMap<Socket, Promise<boolean>>();
@@ -47,11 +47,11 @@ export class LoopbackServer {
     await closed;
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [base = '', secret = ''] = /^\/([^/?]*)/.exec(request.url ?? '') ?? [];
     const tree = this.#trees.get(hash('sha256', secret));
     // Windows queries the server's root for its capabilities.
-    if (!tree && request.method === 'OPTIONS') return answerOptions(response);
+    if (!tree && request.method === 'OPTIONS') return respondToOptions(response);
     if (!tree || !(await this.#isFromOwnUser(request.socket))) {
       return sendText(response, 403, 'Only the user who runs mt mount can read here, at the address that it printed.');
     }

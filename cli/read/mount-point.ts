@@ -6,7 +6,7 @@ import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import type { WebDavClient } from '../../codec/system/desktop/webdav-client.ts';
 import { isRunning } from '../../codec/system/process/processes.ts';
-import { foldersAround } from '../input/group-paths.ts';
+import { foldersContaining } from '../input/group-paths.ts';
 
 const SYMLINKS_MAX = 40;
 
@@ -21,7 +21,7 @@ export interface MountPoint {
  * This mount's source name in the system's mount table, by which a later `mt mount` recognises the mount and its
  * process.
  */
-export const OWN_SOURCE = `mini-torrent-${process.pid}`;
+export const MOUNT_SOURCE_NAME = `mini-torrent-${process.pid}`;
 
 /**
  * Removes a stale mount that a killed `mt mount` has left, and creates the directory if it is missing.
@@ -34,7 +34,7 @@ export async function prepareMountPoint(
   const path = client.usesDriveLetters ? absolute : withoutSymlinks(resolve(absolute), SYMLINKS_MAX);
   await clearStale(path, client);
   if (client.usesDriveLetters) return { path, release: () => {} };
-  const [folder] = foldersAround(folders, path);
+  const [folder] = foldersContaining(folders, path);
   if (folder) {
     const message = `${path} is inside the synced folder of ${folder.group_id}, which would publish the drive's files`;
     throw new MtError('INVALID_ARGUMENT', message, `Name a directory outside ${folder.path}.`);

@@ -1,7 +1,7 @@
 // The options that `mt cat` and `mt mount` share.
 import * as Flags from '@oclif/core/flags';
 import { parseCacheSize } from '../../codec/text/typed-size.ts';
-import type { Ask } from '../client/folders.ts';
+import type { DaemonRpc } from '../client/folders.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { readMoment } from '../input/moment.ts';
 
@@ -29,10 +29,10 @@ export interface TreeFlags {
 }
 
 /** Checks both flags, and then applies `--cache`. @returns the revision of `--at`; null without it. */
-export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, ask: Ask): Promise<number | null> {
-  const moment = at === undefined ? null : await readMoment(ask, groupId, at);
+export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, rpc: DaemonRpc): Promise<number | null> {
+  const moment = at === undefined ? null : await readMoment(rpc, groupId, at);
   const size = cache === undefined ? null : parseCacheSize('--cache', cache);
-  const revision = moment && (await ask('resolve_moment', { group_id: groupId, moment })).revision;
-  if (size !== null) await ask('resize_cache', { size });
+  const revision = moment && (await rpc('resolve_moment', { group_id: groupId, moment })).revision;
+  if (size !== null) await rpc('resize_cache', { size });
   return revision;
 }

@@ -10,7 +10,7 @@ import type {
   TreeNode,
   TreePage,
 } from '../../codec/content/file-tree.ts';
-import { pagesIn, versionTagOf } from '../../codec/content/file-tree.ts';
+import { directoryPages, versionTagOf } from '../../codec/content/file-tree.ts';
 import { parentOf } from '../../codec/group-path.ts';
 
 /**
@@ -57,7 +57,7 @@ export class PinnedTree implements FileTree {
   async #listAgain(path: string, signal: AbortSignal): Promise<Listing> {
     const beganMs = performance.now();
     const nodes = new Map<string, TreeNode>();
-    for await (const page of pagesIn(this.#tree, path, signal))
+    for await (const page of directoryPages(this.#tree, path, signal))
       for (const node of page.nodes) nodes.set(node.path, node);
     const before = [...(this.#listings.get(path)?.nodes.values() ?? [])];
     const outdated = before.filter((node) => node.kind === 'file' && !isSame(node, nodes.get(node.path)));

@@ -31,7 +31,7 @@ export function parseRange(typed: string): TypedRange {
 }
 
 /** Clamps a range to the file. It may end beyond the file, but must begin in it. @throws MtError INVALID_ARGUMENT */
-export function rangeIn({ path, size }: FileNode, { first, last }: TypedRange): ByteRange {
+export function clampRangeToFile({ path, size }: FileNode, { first, last }: TypedRange): ByteRange {
   if (first === null) return { first: Math.max(0, size - last!), length: Math.min(size, last!) };
   if (first > 0 && first >= size) {
     const message = `The range begins at byte ${first}, outside "${path}", which has ${size} bytes`;

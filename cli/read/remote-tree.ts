@@ -23,11 +23,11 @@ export class RemoteTree implements FileTree {
   }
 
   find(path: string, signal: AbortSignal): Promise<TreeNode> {
-    return this.#daemon.ask('find_path', { ...this.#at, path }, { signal, unbounded: true });
+    return this.#daemon.rpc('find_path', { ...this.#at, path }, { signal, unbounded: true });
   }
 
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
-    return this.#daemon.ask('list_path', { ...this.#at, path, cursor }, { signal, unbounded: true });
+    return this.#daemon.rpc('list_path', { ...this.#at, path, cursor }, { signal, unbounded: true });
   }
 
   /**

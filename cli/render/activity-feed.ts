@@ -10,14 +10,14 @@ const FURTHER_CALLS_MAX = 40;
 /** The feed reloads after this many polled rows, so that an open page does not grow. */
 const POLLED_ROWS_MAX = 2_000;
 
-export interface Line extends Burst<Activity> {
+export interface FeedLine extends Burst<Activity> {
   /** Whether the burst may begin in the history that was not read. */
   readonly isCut: boolean;
 }
 
-export interface Shown {
+export interface FeedState {
   /** Newest first. */
-  readonly lines: readonly Line[];
+  readonly lines: readonly FeedLine[];
   readonly hasOlder: boolean;
 }
 
@@ -26,18 +26,18 @@ type Read = (range: Pick<ActivityQuery, 'before' | 'after'>) => Promise<Activity
 export class ActivityFeed {
   readonly #read: Read;
   #loaded: ActivityPage | null = null;
-  #shown: Shown = { lines: [], hasOlder: false };
+  #shown: FeedState = { lines: [], hasOlder: false };
   #stepCount = 1;
   #callCount = 0;
   #polledCount = 0;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(read: Read) {
     this.#read = read;
   }
 
   /** Polls for new events. @returns the same object as before if nothing has changed. */
-  refresh(): Promise<Shown> {
+  refresh(): Promise<FeedState> {
     return this.#serialized(async () => {
       const loaded = this.#loaded;
       if (loaded === null) return this.#load(null);
@@ -49,16 +49,16 @@ export class ActivityFeed {
     });
   }
 
-  showOlder(): Promise<Shown> {
+  showOlder(): Promise<FeedState> {
     return this.#serialized(() => {
       this.#stepCount++;
       return this.#load(this.#loaded);
     });
   }
 
-  #serialized(work: () => Promise<void>): Promise<Shown> {
-    const done = this.#turn.then(work, work);
-    this.#turn = done;
+  #serialized(work: () => Promise<void>): Promise<FeedState> {
+    const done = this.#queue.then(work, work);
+    this.#queue = done;
     return done.then(() => this.#shown);
   }
 
@@ -96,7 +96,7 @@ function continues(loaded: ActivityPage, { rows, next, purged, newest }: Activit
   );
 }
 
-function linesOf({ rows, next }: ActivityPage): Line[] {
+function linesOf({ rows, next }: ActivityPage): FeedLine[] {
   const oldestFirst = rows.map((row): Activity & HistoryRow => ({ ...row, revision: row.key.log_index })).reverse();
   const isCut = ({ count, at }: Burst): boolean => next !== null && count > 1 && at - rows.at(-1)!.at <= PAUSE_MS_MAX;
   return burstsOf(oldestFirst)

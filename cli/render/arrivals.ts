@@ -23,7 +23,7 @@ export function whyWaiting({
   }
 }
 
-export function looseText(names: readonly string[]): string {
+export function looseFilesText(names: readonly string[]): string {
   const named = names.slice(0, LOOSE_LISTED_MAX).join(', ') + (names.length > LOOSE_LISTED_MAX ? ' and more' : '');
   return `Not in a group's folder, and so not synced: ${named}`;
 }

@@ -3,7 +3,7 @@ import type { AuditEvent } from '../../codec/control/audit-api.ts';
 import { plural } from './numbers.ts';
 import { listOfNames } from './people.ts';
 
-interface Parts {
+interface SentenceFields {
   readonly user: string;
   readonly group: string;
   /** The path, or a placeholder if the path is hidden. */
@@ -34,7 +34,7 @@ function computerOf(user: string, { computer_name, computer_id }: AuditEvent['de
 }
 
 /** For each event type, the part of the sentence that follows the actor. */
-const ACTS: Readonly<Record<string, (parts: Parts) => string>> = {
+const ACTS: Readonly<Record<string, (parts: SentenceFields) => string>> = {
   upgraded: ({ detail }) => (detail.version === 7 ? 'began the audit trail' : 'was upgraded'),
   restored: ({ detail }) =>
     `restored the server to its state of ${new Date(Number(detail.restored_to)).toISOString()}, which undid all later changes of access and their rows`,

@@ -113,7 +113,7 @@ export function describeBurst(burst: Burst, isCut = false): string {
   const verb = VERBS[type] ?? type;
   if (path === null && type === 'purged') return 'deleted something for good';
   if (path === null) return type === 'linked' || type === 'unlinked' ? `${verb} the whole group` : verb;
-  if (count === 1) return wordsAroundPath(burst).join(path);
+  if (count === 1) return textAroundPath(burst).join(path);
   const files = `${isCut ? 'at least ' : ''}${count} ${rows.some(({ is_directory }) => is_directory) ? 'items' : 'files'}`;
   const directory = (name: string): string => (name === '' ? 'the top directory' : `${name}/`);
   if (from !== null && from !== path) return `moved ${files} from ${directory(from)} to ${directory(path)}`;
@@ -121,7 +121,7 @@ export function describeBurst(burst: Burst, isCut = false): string {
 }
 
 /** Returns the text before and after the path, for a burst about one file. */
-export function wordsAroundPath({ type, from, version }: Burst): [string, string] {
+export function textAroundPath({ type, from, version }: Burst): [string, string] {
   const verb = VERBS[type] ?? type;
   if (from !== null) return [`${verb} ${from} to `, ''];
   return [`${verb} `, version === null || version === 1 ? '' : ` (version ${version})`];

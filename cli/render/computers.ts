@@ -4,7 +4,7 @@ import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { SPOOL_NAME } from '../../codec/tracker/link-api.ts';
 import { plural } from './numbers.ts';
 
-export function nameOf({ name, computer_id }: Pick<ComputerRow, 'name' | 'computer_id'>): string {
+export function computerLabelOf({ name, computer_id }: Pick<ComputerRow, 'name' | 'computer_id'>): string {
   return name || computer_id;
 }
 
@@ -34,7 +34,7 @@ export function otherGroupsSentence(userId: string, stillIn: readonly string[] =
 }
 
 /** Returns the line that counts the app passwords that a retirement revoked, if any. */
-export function endedAppPasswordLines(count = 0): string[] {
+export function revokedAppPasswordLines(count = 0): string[] {
   return count === 0 ? [] : [`${plural(count, 'app password')} made on it ${count === 1 ? 'has' : 'have'} ended.`];
 }
 
@@ -48,13 +48,13 @@ type Retired = Pick<ComputerRow, 'name' | 'user_id'>;
  * Returns the clause for what brings a retired computer back. A gateway's spool has its own, because nobody can log in
  * on it.
  */
-export function untilReturn(computer: Retired | undefined, otherwise: string): string {
+export function returnConditionText(computer: Retired | undefined, otherwise: string): string {
   return computer?.name === SPOOL_NAME ? `${computer.user_id} uploads any file through the gateway` : otherwise;
 }
 
 /** Returns the warning about files whose newest version is only on a retired computer. @param count at least 1. */
 export function onlyCopiesSentence(count: number, computer?: Retired): string {
-  return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if ${untilReturn(computer, 'somebody logs in on that computer again')}. Until then, an edit or a restore replaces that version.`;
+  return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if ${returnConditionText(computer, 'somebody logs in on that computer again')}. Until then, an edit or a restore replaces that version.`;
 }
 
 /**

@@ -3,7 +3,7 @@
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { escapeForTerminal } from './escape.ts';
 import { pathOf, withSlashes } from './paths.ts';
-import { cut, widthOf, wrap } from './text.ts';
+import { truncateText, widthOf, wrap } from './text.ts';
 import { formatRate, percentOf, plural } from './units.ts';
 
 const LETTER = { downloading: 'D', complete: 'C', failed: 'E', paused: 'P' } as const;
@@ -21,9 +21,9 @@ export function downloadLine(row: DownloadRow, columns = Number.POSITIVE_INFINIT
   const letter = `[${LETTER[row.state] ?? '?'}]`;
   const state = stateOf(row);
   const file = escapeForTerminal(pathOf(row.file_name));
-  const room = columns - widthOf(`${letter} [] ${state}`);
-  const group = cut(row.group_id, Math.max(GROUP_COLUMNS_MIN, room - widthOf(file)), 'middle');
-  const name = cut(file, room - widthOf(group), 'middle');
+  const availableColumns = columns - widthOf(`${letter} [] ${state}`);
+  const group = truncateText(row.group_id, Math.max(GROUP_COLUMNS_MIN, availableColumns - widthOf(file)), 'middle');
+  const name = truncateText(file, availableColumns - widthOf(group), 'middle');
   const line = `${letter} [${group}] ${name}${state}`;
   if (row.reason === null) return line;
   const reason = escapeForTerminal(withSlashes(row.reason));

@@ -13,11 +13,11 @@ const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
 const PLAIN = /^[\x20-\x7e\u00c0-\u024f…]*$/;
 
 /** Reports whether the text needs no escaping, and each character takes one column of a terminal. */
-export function isPlain(text: string): boolean {
+export function isPlainText(text: string): boolean {
   return PLAIN.test(text);
 }
 
 export function escapeForTerminal(text: string): string {
-  if (isPlain(text)) return text;
+  if (isPlainText(text)) return text;
   return maskBidi(text.toWellFormed().replaceAll(UNSAFE, '?'));
 }

@@ -1,6 +1,6 @@
 // Describes what the first sync of a directory will do, for the prompts of `mt sync` and the page.
-import type { Comparison, Example, Finding, FirstSync } from '../../codec/control/preview-api.ts';
-import type { FirstFetch } from '../../codec/control/space-api.ts';
+import type { DirectoryComparison, FindingExample, ComparisonFinding, FirstSyncPreview } from '../../codec/control/preview-api.ts';
+import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /**
@@ -10,8 +10,8 @@ import { formatSize, plural } from './numbers.ts';
 export function firstSyncWarnings(
   groupId: string,
   directory: string,
-  first: FirstSync | null,
-  comparison: Comparison | null,
+  first: FirstSyncPreview | null,
+  comparison: DirectoryComparison | null,
   medium: 'terminal' | 'page' = 'terminal',
 ): string[] {
   if (first === null || first.files === 0) return [];
@@ -26,7 +26,7 @@ export function firstSyncWarnings(
 }
 
 /** Describes the number and size of the files to be published. @returns null if there are none. */
-function publishedText(first: FirstSync, comparison: Comparison | null): string | null {
+function publishedText(first: FirstSyncPreview, comparison: DirectoryComparison | null): string | null {
   const unsure =
     comparison?.findings.filter(
       ({ outcome }) => outcome === 'unknown' || (outcome === 'follow' && comparison.has_synced),
@@ -48,7 +48,7 @@ function publishedText(first: FirstSync, comparison: Comparison | null): string 
 
 function gitignoreAdvice(
   groupId: string,
-  { unused_gitignore: unused }: FirstSync,
+  { unused_gitignore: unused }: FirstSyncPreview,
   medium: 'terminal' | 'page',
 ): string[] {
   if (!unused) return [];
@@ -59,7 +59,7 @@ function gitignoreAdvice(
   ];
 }
 
-export function firstFetchText(groupId: string, { files, size, room, fits }: FirstFetch): string {
+export function firstFetchText(groupId: string, { files, size, room, fits }: FirstFetchPreview): string {
   const contents = `${plural(files, 'file')} (${formatSize(size)})`;
   if (room === null) return `${groupId} has ${contents} to sync.`;
   const disk = `the disk has room for ${formatSize(room)}`;
@@ -69,7 +69,7 @@ export function firstFetchText(groupId: string, { files, size, room, fits }: Fir
     : `${groupId} has ${contents} to sync, and ${disk}.`;
 }
 
-export function offerText({ selection: { only, skip }, files, size }: NonNullable<FirstFetch['offer']>): string {
+export function selectionOfferText({ selection: { only, skip }, files, size }: NonNullable<FirstFetchPreview['offer']>): string {
   const part = only.length > 0 ? `With only ${only.join(', ')}` : `Without ${skip.join(', ')}`;
   return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
 }
@@ -87,9 +87,9 @@ export interface FindingText {
   readonly examples: readonly string[];
 }
 
-const OLD_COPY_TITLES: Partial<Record<Finding['kind'], string>> = { new: 'outdated', different: 'older' };
+const OLD_COPY_TITLES: Partial<Record<ComparisonFinding['kind'], string>> = { new: 'outdated', different: 'older' };
 
-export function describeFinding(finding: Finding, { has_synced }: Comparison): FindingText {
+export function describeFinding(finding: ComparisonFinding, { has_synced }: DirectoryComparison): FindingText {
   const { kind, outcome, files, paths } = finding;
   const rest = files - paths.reduce((sum, example) => sum + example.files, 0);
   return {
@@ -104,7 +104,7 @@ export function describeFinding(finding: Finding, { has_synced }: Comparison): F
  * @param hasSynced no effect is predicted then: the folder's own records decide, and the comparison does not read
  * those.
  */
-function effectOf({ kind, outcome, files }: Finding, hasSynced: boolean): string {
+function effectOf({ kind, outcome, files }: ComparisonFinding, hasSynced: boolean): string {
   const them = files === 1 ? 'it' : 'them';
   if (kind === 'equal') return `The group already has ${them}.`;
   if (kind === 'unchecked') return `Syncing will compare ${them}. If you changed a file, both versions are kept.`;
@@ -129,7 +129,7 @@ function effectOf({ kind, outcome, files }: Finding, hasSynced: boolean): string
   return hasSynced ? fact : outcome === 'follow' ? follow : publish;
 }
 
-function describeExample({ path, group_path, files }: Example): string {
+function describeExample({ path, group_path, files }: FindingExample): string {
   if (group_path === undefined) return path;
   if (!path.endsWith('/')) return `${path} is ${group_path} in the group`;
   const there = group_path === '/' ? 'the top level of the group' : `${group_path} in the group`;
@@ -137,7 +137,7 @@ function describeExample({ path, group_path, files }: Example): string {
 }
 
 /** Returns notes on the limits of the comparison. */
-export function comparisonNotes(comparison: Comparison): string[] {
+export function comparisonNotes(comparison: DirectoryComparison): string[] {
   const { is_exact, has_synced } = comparison;
   const notes: string[] = [];
   if (has_synced) notes.push('This folder has synced before, so your edits since then become new versions.');
@@ -149,7 +149,7 @@ export function comparisonNotes(comparison: Comparison): string[] {
   return [...notes, ...purgeWarnings(comparison)];
 }
 
-export function purgeWarnings({ findings, has_purges }: Comparison): string[] {
+export function purgeWarnings({ findings, has_purges }: DirectoryComparison): string[] {
   if (!has_purges || findings.every(({ kind }) => kind === 'equal')) return [];
   return [
     'The group’s owner has deleted some files for good. Syncing also deletes your copies of those for good, even if they are listed as new. To keep one, move it out of this folder first.',
@@ -157,7 +157,7 @@ export function purgeWarnings({ findings, has_purges }: Comparison): string[] {
 }
 
 /** Formats a comparison for a terminal. The lines are not escaped. */
-export function comparisonLines(groupId: string, comparison: Comparison): string[] {
+export function comparisonLines(groupId: string, comparison: DirectoryComparison): string[] {
   const lines = comparison.findings.flatMap((finding) => {
     const { title, effect, examples } = describeFinding(finding, comparison);
     return [title, `  ${effect}`, ...examples.map((example) => `    ${example}`)];
@@ -166,7 +166,7 @@ export function comparisonLines(groupId: string, comparison: Comparison): string
 }
 
 /** Returns the output of `mt sync --dry-run --json`. Each file counts once. */
-export function comparisonJson({ findings }: Comparison): object {
+export function comparisonJson({ findings }: DirectoryComparison): object {
   const counts = { equal: 0, new: 0, different: 0, elsewhere: 0, unchecked: 0 };
   for (const { kind, files } of findings) counts[kind] += files;
   return { ...counts, examples: findings.filter(({ kind }) => kind !== 'equal') };

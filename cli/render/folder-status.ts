@@ -22,7 +22,7 @@ export function statusSummary({ status, pending, conflicts, troubles }: FolderRo
   ].join(', ');
 }
 
-export function troubleText({ file, message }: FolderRow['troubles'][number]): string {
+export function folderProblemText({ file, message }: FolderRow['troubles'][number]): string {
   return file === null ? withSlashes(message) : `${file}: ${withSlashes(message)}`;
 }
 

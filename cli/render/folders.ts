@@ -7,16 +7,16 @@ import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
-import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
+import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, folderProblemText } from './folder-status.ts';
 import { lockTable } from './locks.ts';
-import { facts, table } from './table.ts';
+import { keyValueTable, table } from './table.ts';
 import { formatTime } from './units.ts';
 
 type FolderDetails = Result<ControlApi, 'show_folder'>;
 type Fact = [name: string, value: string];
 
 /** The most problems shown for each folder in a list of folders. `mt sync <group_id>` shows all. */
-const TROUBLES_LISTED_MAX = 10;
+const PROBLEMS_LISTED_MAX = 10;
 const MODE_NAMES: Readonly<Record<FolderRow['mode'], string>> = { 'two-way': 'sync', send: 'watch', receive: 'keep' };
 
 export function folderList(folders: readonly FolderRow[], copies: readonly (CopyCounts | null)[]): string {
@@ -33,7 +33,7 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
     [group_id, state, missing, path, STATUS_NAMES[status], pending, conflicts].map(String),
   );
   const remarks = folders.flatMap((folder, at) =>
-    [...remarksOn(folder, TROUBLES_LISTED_MAX), ...copyWarnings(copies[at])].map(
+    [...remarksOn(folder, PROBLEMS_LISTED_MAX), ...copyWarnings(copies[at])].map(
       (remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`,
     ),
   );
@@ -42,7 +42,7 @@ export function folderList(folders: readonly FolderRow[], copies: readonly (Copy
 
 export function folderDetails(folder: FolderDetails, copies: CopyCounts | null): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
-  const summary = facts([
+  const summary = keyValueTable([
     ['folder', folder.path],
     ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
     ['status', statusSummary(folder)],
@@ -55,7 +55,7 @@ export function folderDetails(folder: FolderDetails, copies: CopyCounts | null):
       `back to ${formatTime(folder.undo_since ?? 0)}${folder.undo_limited ? ': the archive was full' : ''}`,
     ]),
     ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),
-    ...troubles.map((trouble): Fact => ['problem', troubleText(trouble)]),
+    ...troubles.map((problem): Fact => ['problem', folderProblemText(problem)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
     ...notes.map((note): Fact => ['note', note]),
     ...copyWarnings(copies).map((warning): Fact => ['copies', warning]),
@@ -108,10 +108,10 @@ export function selectionText({ only, skip, pinned = [] }: Selection): string {
   return skip.length === 0 ? selected : `${selected} except ${skip.join(', ')}${also}`;
 }
 
-function remarksOn(folder: FolderRow, troublesMax: number): string[] {
-  const more = folder.troubles.length - troublesMax;
+function remarksOn(folder: FolderRow, problemsMax: number): string[] {
+  const more = folder.troubles.length - problemsMax;
   return [
-    ...folder.troubles.slice(0, troublesMax).map(troubleText),
+    ...folder.troubles.slice(0, problemsMax).map(folderProblemText),
     ...(more > 0 ? [`and ${more} more. See all: ${detailsCommand(folder)}`] : []),
     ...(folder.held ? [holdAdvice(folder.group_id)] : []),
     ...folder.notes,

@@ -1,12 +1,12 @@
 // The text output of `mt free`, and of "Free up space" on the page.
-import type { Freed } from '../../codec/control/space-api.ts';
+import type { FreeResult } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** The most paths listed for each reason. `--json` lists all. */
 const LISTED_MAX = 5;
 
 /** Returns a summary, and then each reason for keeping files, with its paths. */
-export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Freed): string[] {
+export function freedText({ freed, files, kept, kept_more = 0, single_copy }: FreeResult): string[] {
   const count = kept.length + kept_more;
   const stay = count === 0 ? '' : ` ${plural(count, 'path stays', 'paths stay')} on this computer.`;
   const summary =

@@ -1,13 +1,13 @@
 // The text output of `mt sync --guard`, `--confirm` and `--undo`.
 import type { ControlApi } from '../../codec/control/control-api.ts';
-import type { Waiting } from '../../codec/control/folder-api.ts';
-import { heldChanges } from '../../codec/control/hold-text.ts';
+import type { WaitingEntry } from '../../codec/control/folder-api.ts';
+import { formatHeldChanges } from '../../codec/control/hold-text.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 
 const LISTED_MAX = 20;
-const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
+const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   uncovered: 'that a .gitignore no longer covers',
   unapplied: 'below a .gitignore that cannot be applied whole',
   purged: 'with purged content',
@@ -16,7 +16,7 @@ const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
   const { group_id, released, held, archived = [] } = answer;
   const where = escapeForTerminal(answer.path);
-  const publishing = released ? [`Publishing the held changes (${heldChanges(released)}).`] : [];
+  const publishing = released ? [`Publishing the held changes (${formatHeldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
   if (!released && archived.length > 0)
     return [
@@ -29,7 +29,7 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   if (action === 'confirm' && publishing.length > 0) return publishing.join('\n');
   if (!released) return `Nothing is held in ${where}.`;
   const { overwritten, added, published, revision } = released;
-  const lines = [`Undoing the held changes (${heldChanges(released)}). To wait for the files: mt wait ${group_id}`];
+  const lines = [`Undoing the held changes (${formatHeldChanges(released)}). To wait for the files: mt wait ${group_id}`];
   if (archived.length > 0) lines.push(...archivedLines(group_id, archived));
   else if (answer.archived === undefined && overwritten + added > 0)
     lines.push(`Changed and new files move to the archive for 30 days. To list them: mt sync ${group_id}`);
@@ -49,7 +49,7 @@ export function confirmWarnings(
   if (waiting.length === 0) return [];
   return [
     ...waitingLines('This publishes', waiting),
-    ...(held ? [`It also publishes the held changes (${heldChanges(held)}).`] : []),
+    ...(held ? [`It also publishes the held changes (${formatHeldChanges(held)}).`] : []),
     ...(more > 0
       ? [`${plural(more, 'more path waits', 'more paths wait')}. Repeat the command, or add --yes for all.`]
       : []),
@@ -58,7 +58,7 @@ export function confirmWarnings(
   ];
 }
 
-function waitingLines(verb: string, waiting: readonly Waiting[]): string[] {
+function waitingLines(verb: string, waiting: readonly WaitingEntry[]): string[] {
   return [...Map.groupBy(waiting, ({ cause }) => cause)].flatMap(([cause, some]) => [
     `${verb} ${plural(some.length, 'path')} ${CAUSES[cause]}:`,
     ...some.map(({ path }) => `  ${escapeForTerminal(path)}`),

@@ -5,7 +5,7 @@ import { plural } from './numbers.ts';
  * Converts Windows separators to slashes. A backslash before a letter or digit, or at the end, escapes nothing, so it
  * can only be a separator.
  */
-export function withSeparators(pattern: string): string {
+export function normalizeRuleSeparators(pattern: string): string {
   const hasSeparator = [...pattern.matchAll(/\\(.?)/gsu)].some(([, next]) => /^[\p{L}\p{N}_]?$/u.test(next!));
   return hasSeparator ? pattern.replaceAll('\\', '/') : pattern;
 }
@@ -16,7 +16,7 @@ export function anchoredRule(path: string): string {
 }
 
 /** Returns the warning for an admin who is about to remove or negate rules of the group. */
-export function liftingText(groupId: string, patterns: readonly string[]): string {
+export function ruleRemovalWarning(groupId: string, patterns: readonly string[]): string {
   return `Every member's computer will publish to ${groupId} the files that match ${patterns.join(' or ')}, without asking. Files that a member's own rule or a .gitignore has covered stay private.`;
 }
 

@@ -1,15 +1,15 @@
 // Messages about public links, for `mt link` and the page. It is pure.
-import type { Disclosure, IgnoredUpload, MadeLink } from '../../codec/control/link-control.ts';
-import type { LinkMakers, LinkRow, Suspension } from '../../codec/tracker/link-api.ts';
+import type { Disclosure, IgnoredUpload, CreatedLink } from '../../codec/control/link-control.ts';
+import type { LinkMakers, LinkRow, LinkSuspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
-export const MAKERS: Readonly<Record<LinkMakers, string>> = {
+export const LINK_MAKER_LABELS: Readonly<Record<LinkMakers, string>> = {
   members: 'Every member except readers',
   admins: 'Only the owner and admins',
   nobody: 'Nobody',
 };
 
-const SUSPENSIONS: Readonly<Record<Suspension, string>> = {
+const SUSPENSIONS: Readonly<Record<LinkSuspension, string>> = {
   deleted: 'it was deleted',
   replaced: 'something else took its name',
   retired: 'a computer was retired, or an account was reset, suspended or removed',
@@ -61,7 +61,7 @@ export function describeSize({ files, size }: Pick<Disclosure, 'files' | 'size'>
 }
 
 /** Returns what a link's creator should know about its files. The result contains untrusted paths. */
-export function disclosureWarnings(shown: Pick<MadeLink, keyof Disclosure | 'unpublished'>): string[] {
+export function disclosureWarnings(shown: Pick<CreatedLink, keyof Disclosure | 'unpublished'>): string[] {
   const {
     hidden = [],
     hidden_count = 0,
@@ -90,7 +90,7 @@ export function disclosureWarnings(shown: Pick<MadeLink, keyof Disclosure | 'unp
 }
 
 /** Describes who can open the link, as the subject of a sentence. */
-export function audienceOf({ url, reach }: Pick<MadeLink, 'url' | 'reach'>, hasPassword: boolean): string {
+export function audienceOf({ url, reach }: Pick<CreatedLink, 'url' | 'reach'>, hasPassword: boolean): string {
   const where = reach === 'private' ? ` on the gateway's own ${isLoopback(url) ? 'computer' : 'network'}` : '';
   return `Anybody${where} with this address${hasPassword ? ' and the password' : ''}`;
 }
@@ -99,7 +99,7 @@ export function audienceOf({ url, reach }: Pick<MadeLink, 'url' | 'reach'>, hasP
  * Returns warnings about a private address and a probably self-signed certificate. The trackers do not know the
  * gateway's certificate, but authorities rarely sign one for a host without a public name.
  */
-export function reachNotes({ url, reach }: Pick<MadeLink, 'url' | 'reach'>): string[] {
+export function reachNotes({ url, reach }: Pick<CreatedLink, 'url' | 'reach'>): string[] {
   const { protocol, hostname } = new URL(url);
   const isNamed = reach !== 'private' && !/^[\d.]+$|^\[/.test(hostname);
   const who = isLoopback(url) ? "Only the gateway's own computer can" : 'The internet cannot';

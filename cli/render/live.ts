@@ -1,6 +1,6 @@
 // Lines that are redrawn in place on a terminal: a progress bar, or a live table.
-import { rowLength } from './screen.ts';
-import { cut, widthOf } from './text.ts';
+import { terminalWidthOf } from './screen.ts';
+import { truncateText, widthOf } from './text.ts';
 
 const ENTER = '\x1b[?25l'; // Hides the cursor.
 const LEAVE = '\x1b[?25h';
@@ -8,21 +8,21 @@ const CLEAR_BELOW = '\x1b[J';
 
 export class LiveLines {
   readonly #screen: NodeJS.WriteStream;
-  #drawn: readonly string[] = [];
+  #shownLines: readonly string[] = [];
   #isOpen = false;
 
-  /** @param screen a terminal (see `isLively`) */
+  /** @param screen a terminal (see `supportsAnsi`) */
   constructor(screen: NodeJS.WriteStream) {
     this.#screen = screen;
   }
 
   /** Replaces the previous lines. Each line takes one row, and is truncated to the terminal's width. */
   draw(lines: readonly string[]): void {
-    const columns = rowLength(this.#screen);
+    const columns = terminalWidthOf(this.#screen);
     const height = this.#screen.rows || 24;
-    const fitting = lines.slice(0, height - 1).map((line) => cut(line, columns));
+    const fitting = lines.slice(0, height - 1).map((line) => truncateText(line, columns));
     this.#screen.write(`${this.#isOpen ? '' : ENTER}${this.#back()}${fitting.join('\n')}\n`);
-    this.#drawn = fitting;
+    this.#shownLines = fitting;
     this.#isOpen = true;
   }
 
@@ -31,7 +31,7 @@ export class LiveLines {
     if (!this.#isOpen) return;
     this.#screen.write(`${options.keep ? '' : this.#back()}${LEAVE}`);
     this.#isOpen = false;
-    this.#drawn = [];
+    this.#shownLines = [];
   }
 
   /**
@@ -39,8 +39,8 @@ export class LiveLines {
    * narrower, wrapped lines take more rows.
    */
   #back(): string {
-    const columns = rowLength(this.#screen);
-    const rows = this.#drawn.reduce((sum, line) => sum + Math.max(1, Math.ceil(widthOf(line) / columns)), 0);
+    const columns = terminalWidthOf(this.#screen);
+    const rows = this.#shownLines.reduce((sum, line) => sum + Math.max(1, Math.ceil(widthOf(line) / columns)), 0);
     return rows === 0 ? '' : `\x1b[${rows}F${CLEAR_BELOW}`;
   }
 }

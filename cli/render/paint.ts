@@ -4,11 +4,11 @@ import pc from 'picocolors';
 
 type Stream = NodeJS.WriteStream;
 
-export function isLively(stream: Stream): boolean {
+export function supportsAnsi(stream: Stream): boolean {
   return Boolean(stream.isTTY) && !process.env.NO_COLOR && process.env.TERM !== 'dumb';
 }
 
 /** Returns the colour functions for a stream. They leave text unchanged if colour is off. */
-export function paint(stream: Stream): ReturnType<typeof pc.createColors> {
-  return pc.createColors(isLively(stream));
+export function colorsFor(stream: Stream): ReturnType<typeof pc.createColors> {
+  return pc.createColors(supportsAnsi(stream));
 }

@@ -2,9 +2,9 @@
 // It prints nothing without a terminal or with NO_COLOR.
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { isLively } from './paint.ts';
-import { rowLength } from './screen.ts';
-import { cut, widthOf, wrap } from './text.ts';
+import { supportsAnsi } from './paint.ts';
+import { terminalWidthOf } from './screen.ts';
+import { truncateText, widthOf, wrap } from './text.ts';
 import { formatDuration, formatRate, formatSize, percentOf, plural, timeLeftMs } from './units.ts';
 
 /** What a bar shows. `rate` and `peers` are absent while a file is only read and hashed. */
@@ -34,7 +34,7 @@ export class ProgressBar {
   /** @param quiet disables the bar, even on a terminal. */
   constructor(label: string, quiet: boolean) {
     this.#title = escapeForTerminal(label);
-    this.#lines = quiet || !isLively(process.stderr) ? null : new LiveLines(process.stderr);
+    this.#lines = quiet || !supportsAnsi(process.stderr) ? null : new LiveLines(process.stderr);
   }
 
   update(progress: TransferProgress): void {
@@ -55,13 +55,13 @@ export class ProgressBar {
   #draw(): void {
     this.#nextFrame = null;
     if (this.#latest === null) return;
-    this.#lines!.draw(progressLines(this.#title, this.#latest, rowLength(process.stderr)));
+    this.#lines!.draw(progressLines(this.#title, this.#latest, terminalWidthOf(process.stderr)));
     this.#latest = null;
     this.#nextFrame = setTimeout(() => this.#draw(), FRAME_MS).unref();
   }
 }
 
-export function bar(done: number, size: number, columns: number): string {
+export function formatBar(done: number, size: number, columns: number): string {
   const full = size === 0 ? columns : Math.floor((done / size) * columns);
   return FULL.repeat(full) + EMPTY.repeat(columns - full);
 }
@@ -75,18 +75,18 @@ export function progressLines(title: string, progress: TransferProgress, columns
   const { percent, left, rate, peers, amount } = partsOf(progress);
   const after = [percent, left].filter((part) => part !== null);
   const used = () => after.reduce((sum, part) => sum + GAP.length + widthOf(part), 0);
-  const room = columns - Math.min(widthOf(title), NAME_COLUMNS_MIN) - GAP.length - BAR_COLUMNS_MIN;
+  const availableColumns = columns - Math.min(widthOf(title), NAME_COLUMNS_MIN) - GAP.length - BAR_COLUMNS_MIN;
   for (const part of [rate, peers, amount].filter((part) => part !== null)) {
-    if (used() + GAP.length + part.length > room) break;
+    if (used() + GAP.length + part.length > availableColumns) break;
     after.push(part);
   }
-  const name = cut(title, columns - used(), 'middle');
-  const barRoom = Math.min(BAR_COLUMNS_MAX, columns - widthOf(name) - used() - GAP.length);
+  const name = truncateText(title, columns - used(), 'middle');
+  const barColumnsMax = Math.min(BAR_COLUMNS_MAX, columns - widthOf(name) - used() - GAP.length);
   // Rounded to steps, so that the bar's length does not change with every digit beside it.
-  const barColumns = barRoom - (barRoom % BAR_COLUMNS_MIN);
-  const drawn = barColumns < BAR_COLUMNS_MIN ? [] : [bar(progress.bytes_done, progress.size, barColumns)];
+  const barColumns = barColumnsMax - (barColumnsMax % BAR_COLUMNS_MIN);
+  const barField = barColumns < BAR_COLUMNS_MIN ? [] : [formatBar(progress.bytes_done, progress.size, barColumns)];
   const reason = progress.reason ? wrap(`${GAP}${escapeForTerminal(progress.reason)}`, columns) : [];
-  return [[name, ...drawn, ...after].join(GAP), ...reason];
+  return [[name, ...barField, ...after].join(GAP), ...reason];
 }
 
 /**

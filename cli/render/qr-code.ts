@@ -1,5 +1,5 @@
 // Renders text as a QR code for a terminal.
-import { paint } from './paint.ts';
+import { colorsFor } from './paint.ts';
 
 /**
  * Returns the QR code as dark on light, whatever the terminal's colours, because not every camera reads an inverted
@@ -7,7 +7,7 @@ import { paint } from './paint.ts';
  */
 export async function qrCodeOf(text: string): Promise<string> {
   const { renderUnicodeCompact } = await import('uqr');
-  const { bgBlack, whiteBright } = paint(process.stdout);
+  const { bgBlack, whiteBright } = colorsFor(process.stdout);
   const lines = renderUnicodeCompact(text, { border: 2 }).split('\n');
   return `${lines.map((line) => bgBlack(whiteBright(line))).join('\n')}\n`;
 }

@@ -4,6 +4,6 @@ import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';
 import { escapeForTerminal } from './escape.ts';
 
-export function quoted(word: string): string {
+export function quoteForShell(word: string): string {
   return shellWord(escapeForTerminal(escapeBidi(word)));
 }

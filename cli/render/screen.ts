@@ -9,12 +9,12 @@ const COLUMNS_MIN = 20;
 let isWhole = false;
 
 /** Applies --full: long names, paths and hashes are not truncated, and the terminal does the wrapping. */
-export function showWhole(whole: boolean): void {
+export function setFullOutput(whole: boolean): void {
   isWhole = whole;
 }
 
 /** Reports whether truncation is off: with --full, or when stdout is not a terminal. */
-export function showsWhole(): boolean {
+export function isFullOutput(): boolean {
   return isWhole || !process.stdout.isTTY;
 }
 
@@ -26,7 +26,7 @@ export function columnsOf(stream: Stream): number {
 }
 
 /** Returns the terminal's width regardless of --full, because redrawing in place must know how lines wrap. */
-export function rowLength(stream: Stream): number {
+export function terminalWidthOf(stream: Stream): number {
   return stream.columns > 0 ? Math.max(COLUMNS_MIN, stream.columns) : Number.POSITIVE_INFINITY;
 }
 
@@ -34,12 +34,12 @@ export function rowLength(stream: Stream): number {
 export function print(stream: Stream, text: string): void {
   const columns = columnsOf(stream);
   const lines =
-    columns === Number.POSITIVE_INFINITY ? [text] : text.split('\n').flatMap((line) => fitting(line, columns));
+    columns === Number.POSITIVE_INFINITY ? [text] : text.split('\n').flatMap((line) => fitLine(line, columns));
   stream.write(`${lines.join('\n')}\n`);
 }
 
 /** Wraps a line that is too long. A command at its end gets its own line, so that users can copy it. */
-function fitting(line: string, columns: number): string[] {
+function fitLine(line: string, columns: number): string[] {
   const [sentence, command] = widthOf(line) > columns ? line.split(/(?<=:) (?=mt [^:]+$)/) : [line];
   const isWhole = command !== undefined && widthOf(command) <= columns;
   return isWhole ? [...wrap(sentence!, columns), command] : wrap(line, columns);

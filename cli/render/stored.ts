@@ -1,8 +1,8 @@
 // Describes whether the server stores a group.
 import { describeStoreProblem } from '../../codec/causes/store-problems.ts';
-import type { Stored, StoreProblem } from '../../codec/tracker/store-api.ts';
+import type { StoreProblem, GroupStoreStatus } from '../../codec/tracker/store-api.ts';
 
-export function storedSentence(groupId: string, stored: Stored, problem?: StoreProblem): string {
+export function storedSentence(groupId: string, stored: GroupStoreStatus, problem?: StoreProblem): string {
   if (problem) return `Storing is turned on for ${groupId}. ${describeStoreProblem(problem).text}`;
   if (stored === 'on') return `The server stores ${groupId}.`;
   if (stored === 'off') return `The server does not store ${groupId}: its owner has turned that off.`;

@@ -1,9 +1,9 @@
 // Formats tables without borders that fit the terminal. Untrusted text is escaped here, in one place. The time is
 // linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
-import { escapeForTerminal, isPlain } from './escape.ts';
-import { paint } from './paint.ts';
+import { escapeForTerminal, isPlainText } from './escape.ts';
+import { colorsFor } from './paint.ts';
 import { columnsOf } from './screen.ts';
-import { cut, widthOf, wrap } from './text.ts';
+import { truncateText, widthOf, wrap } from './text.ts';
 
 const GAP = '  ';
 /** The width to which text is truncated before a column is omitted. */
@@ -24,7 +24,7 @@ export type Column =
   | { readonly left: string; readonly right?: never; readonly whole?: boolean; readonly spare?: number }
   | { readonly right: string; readonly left?: never; readonly whole?: never; readonly spare?: number };
 
-interface Laid {
+interface ColumnLayout {
   readonly title: string;
   readonly isRight: boolean;
   readonly canShrink: boolean;
@@ -40,14 +40,14 @@ interface Laid {
  * @returns a line for the titles and one for each row, without a final newline; '' if there are no rows.
  */
 export function table(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const listing = new Listing(columns);
+  const listing = new TableBuilder(columns);
   listing.add(columns.map((_, at) => rows.map((row) => row[at]!)));
   return listing.text();
 }
 
 /** A table that is built incrementally, so that most of the work overlaps with receiving the rows. */
-export class Listing {
-  readonly #columns: readonly Laid[];
+export class TableBuilder {
+  readonly #columns: readonly ColumnLayout[];
   #count = 0;
 
   constructor(columns: readonly Column[]) {
@@ -64,9 +64,9 @@ export class Listing {
     this.#count += columns[0]!.length;
     for (const [at, column] of this.#columns.entries()) {
       // Nearly always every cell is plain, and one test is faster than 100,000.
-      const isAllEasy = isPlain(columns[at]!.join(''));
+      const isAllEasy = isPlainText(columns[at]!.join(''));
       for (const text of columns[at]!) {
-        const isEasy = isAllEasy || isPlain(text);
+        const isEasy = isAllEasy || isPlainText(text);
         const cell = isEasy ? text : escapeForTerminal(text);
         const size = isEasy ? text.length : widthOf(cell);
         column.cells.push(cell);
@@ -79,21 +79,21 @@ export class Listing {
   /** Formats the rows added so far, as `table` does. */
   text(): string {
     if (this.#count === 0) return '';
-    const room = columnsOf(process.stdout);
-    const isFree = room === Number.POSITIVE_INFINITY;
+    const availableWidth = columnsOf(process.stdout);
+    const isFree = availableWidth === Number.POSITIVE_INFINITY;
     const { shown, widths } = isFree
       ? { shown: this.#columns, widths: this.#columns.map(freeWidth) }
-      : fit(this.#columns, room);
+      : fit(this.#columns, availableWidth);
     const cell = (column: number, text: string, size: number) => {
       const width = widths[column]!;
       const isWhole = isFree || size <= width;
-      const fitting = isWhole ? text : cut(text, width, 'middle');
+      const fitting = isWhole ? text : truncateText(text, width, 'middle');
       // padEnd counts characters, which may differ from display columns.
       const length = width + fitting.length - (isWhole ? size : widthOf(fitting));
       return shown[column]!.isRight ? fitting.padStart(length) : fitting.padEnd(length);
     };
     const titles = shown.map(({ title }, column) => cell(column, title, widthOf(title))).join(GAP);
-    const lines = [paint(process.stdout).bold(titles.trimEnd())];
+    const lines = [colorsFor(process.stdout).bold(titles.trimEnd())];
     for (let row = 0; row < this.#count; row++) {
       let line = cell(0, shown[0]!.cells[row]!, shown[0]!.sizes[row]!);
       for (let column = 1; column < shown.length; column++) {
@@ -106,20 +106,20 @@ export class Listing {
   }
 }
 
-function freeWidth({ needs, canShrink }: Laid): number {
+function freeWidth({ needs, canShrink }: ColumnLayout): number {
   return canShrink ? Math.min(needs, PADDED_MAX) : needs;
 }
 
 /** Chooses the columns that fit into the available width, and the width of each. */
-function fit(all: readonly Laid[], room: number): { shown: readonly Laid[]; widths: readonly number[] } {
+function fit(all: readonly ColumnLayout[], availableWidth: number): { shown: readonly ColumnLayout[]; widths: readonly number[] } {
   let shown = all;
   for (;;) {
-    const widths = shrink(shown, room, COMFORTABLE);
+    const widths = shrink(shown, availableWidth, COMFORTABLE);
     if (widths) return { shown, widths };
     const most = Math.max(...shown.map(({ spare }) => spare));
     if (most === 0) {
       const any = shown.map((column) => ({ ...column, canShrink: !column.isRight }));
-      const fitting = shrink(shown, room, NARROWEST) ?? shrink(any, room, NARROWEST);
+      const fitting = shrink(shown, availableWidth, NARROWEST) ?? shrink(any, availableWidth, NARROWEST);
       return { shown, widths: fitting ?? shown.map(({ needs }) => needs) };
     }
     shown = shown.filter(({ spare }) => spare < most);
@@ -127,9 +127,9 @@ function fit(all: readonly Laid[], room: number): { shown: readonly Laid[]; widt
 }
 
 /** Shrinks the widest text columns until the line fits, none below `floor`. @returns null if it cannot fit. */
-function shrink(columns: readonly Laid[], room: number, floor: number): number[] | null {
+function shrink(columns: readonly ColumnLayout[], availableWidth: number, floor: number): number[] | null {
   const widths = columns.map(({ needs }) => needs);
-  let over = widths.reduce((sum, width) => sum + width, GAP.length * (columns.length - 1)) - room;
+  let over = widths.reduce((sum, width) => sum + width, GAP.length * (columns.length - 1)) - availableWidth;
   for (; over > 0; over--) {
     const texts = widths.map((width, at) => (columns[at]!.canShrink ? width : 0));
     const widest = Math.max(...texts);
@@ -140,12 +140,12 @@ function shrink(columns: readonly Laid[], room: number, floor: number): number[]
 }
 
 /** Formats `name  value` lines with aligned values. Values are escaped, and long values wrap with a hanging indent. */
-export function facts(rows: readonly (readonly [name: string, value: string])[]): string {
+export function keyValueTable(rows: readonly (readonly [name: string, value: string])[]): string {
   const width = Math.max(...rows.map(([name]) => name.length)) + GAP.length;
-  const room = columnsOf(process.stdout) - width;
+  const availableWidth = columnsOf(process.stdout) - width;
   return rows
     .flatMap(([name, value]) =>
-      wrap(escapeForTerminal(value), room).map((line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`),
+      wrap(escapeForTerminal(value), availableWidth).map((line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`),
     )
     .join('\n');
 }

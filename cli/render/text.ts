@@ -1,7 +1,7 @@
 // Measures, truncates and wraps text in terminal columns, not characters. Chinese, Japanese and Korean letters and
 // emoji take two columns, and combining accents take none.
 import stringWidth from 'string-width';
-import { isPlain } from './escape.ts';
+import { isPlainText } from './escape.ts';
 
 const ELLIPSIS = '…';
 /** Created lazily, since it costs a short command a quarter of its CPU time. */
@@ -9,21 +9,21 @@ let segmenter: Intl.Segmenter | undefined;
 
 /** Returns the text's width in terminal columns. Colour codes take none. */
 export function widthOf(text: string): number {
-  return isPlain(text) ? text.length : stringWidth(text);
+  return isPlainText(text) ? text.length : stringWidth(text);
 }
 
 /**
  * Truncates the text to `columns`, with `…` in place of what is removed.
  * @param where `middle` keeps the ending, which distinguishes files and paths.
  */
-export function cut(text: string, columns: number, where: 'end' | 'middle' = 'end'): string {
+export function truncateText(text: string, columns: number, where: 'end' | 'middle' = 'end'): string {
   if (widthOf(text) <= columns) return text;
-  const room = Math.max(0, columns - 1);
-  const tailRoom = where === 'middle' ? Math.floor(room / 2) : 0;
+  const keptColumns = Math.max(0, columns - 1);
+  const tailColumns = where === 'middle' ? Math.floor(keptColumns / 2) : 0;
   segmenter ??= new Intl.Segmenter();
   const letters = [...segmenter.segment(text)].map(({ segment }) => segment);
-  const tail = asManyAsFit(letters.toReversed(), tailRoom).reverse().join('');
-  const head = asManyAsFit(letters, room - widthOf(tail)).join('');
+  const tail = asManyAsFit(letters.toReversed(), tailColumns).reverse().join('');
+  const head = asManyAsFit(letters, keptColumns - widthOf(tail)).join('');
   return `${head}${ELLIPSIS}${tail}`;
 }
 
@@ -57,7 +57,7 @@ export function wrap(line: string, columns: number, hang = 0): string[] {
     else {
       if (!isEmpty) lines.push(current);
       const start = lines.length === 0 ? blanks : indent;
-      current = start + cut(word, columns - start.length, 'middle');
+      current = start + truncateText(word, columns - start.length, 'middle');
     }
     isEmpty = false;
   }

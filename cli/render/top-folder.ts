@@ -1,16 +1,16 @@
 // What commands print about the top folder.
 import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
-import { looseText, whyWaiting } from './arrivals.ts';
+import { looseFilesText, whyWaiting } from './arrivals.ts';
 import { escapeForTerminal } from './escape.ts';
 import { formatSize } from './numbers.ts';
-import { quoted } from './quoted.ts';
+import { quoteForShell } from './quoted.ts';
 
 /**
  * Returns the notice that `mt sync` or `mt keep` has stopped syncing the group's automatically created folder, if it
  * has.
  */
-export function endedLines(ended: string | undefined): string[] {
+export function replacedFolderLines(ended: string | undefined): string[] {
   return ended === undefined
     ? []
     : [
@@ -26,7 +26,7 @@ export function topFolderText({ path, state, ask_above, folders, waiting, loose,
       ? [
           `The top folder ${path} is missing, so no group appears.`,
           'Mount its disk, or name its new place if you moved it.',
-          `To create it again: mt top_folder ${quoted(path)}`,
+          `To create it again: mt top_folder ${quoteForShell(path)}`,
         ]
       : [
           `Your team groups appear in ${path}.${limit}`,
@@ -35,7 +35,7 @@ export function topFolderText({ path, state, ask_above, folders, waiting, loose,
             `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
             `  To get it: mt sync ${group.group_id} <directory>`,
           ]),
-          ...(loose.length > 0 ? [looseText(loose)] : []),
+          ...(loose.length > 0 ? [looseFilesText(loose)] : []),
           ...notes,
         ];
   return lines.map((line) => escapeForTerminal(line)).join('\n');

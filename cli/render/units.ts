@@ -1,14 +1,14 @@
 // Formats and parses the terminal's units, beyond the plain numbers of numbers.ts. Steps are powers of two both ways,
 // so that `mt limits --up 20M` is shown as 20.0 MB/s.
-import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
+import type { ControlApi, ShareCopyCounts } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { formatRate, plural } from './numbers.ts';
 import { pathOf } from './paths.ts';
-import { showsWhole } from './screen.ts';
-import { cut } from './text.ts';
+import { isFullOutput } from './screen.ts';
+import { truncateText } from './text.ts';
 
 export * from './numbers.ts';
 
@@ -34,28 +34,28 @@ export function formatTime(unixMs: number): string {
 }
 
 /** Describes the commands in the daemon's outbox. */
-export function waitingUpdates(count: number): string {
+export function describePendingUpdates(count: number): string {
   return `${plural(count, 'update is', 'updates are')} still being sent to the trackers`;
 }
 
 /** Describes the pending join requests. */
-export function waitingRequests(count: number): string {
+export function describePendingRequests(count: number): string {
   return `${plural(count, 'person asks', 'people ask')} to join your groups. See who: mt list_requests`;
 }
 
 /** Describes the files of which no other computer has a complete copy. Null if there are none, or it is unknown. */
-export function onlyHere({ only_here = 0, only_here_files = [] }: Result<ControlApi, 'status'>): string | null {
+export function describeOnlyHere({ only_here = 0, only_here_files = [] }: Result<ControlApi, 'status'>): string | null {
   if (only_here_files.length === 0) return null;
   const shown = only_here_files.slice(0, ONLY_HERE_SHOWN);
-  const columns = showsWhole() ? Number.POSITIVE_INFINITY : NAME_COLUMNS;
-  const names = shown.map(({ file_name }) => cut(escapeForTerminal(pathOf(file_name)), columns, 'middle')).join(', ');
+  const columns = isFullOutput() ? Number.POSITIVE_INFINITY : NAME_COLUMNS;
+  const names = shown.map(({ file_name }) => truncateText(escapeForTerminal(pathOf(file_name)), columns, 'middle')).join(', ');
   const rest = only_here - shown.length;
   const more = rest > 0 ? ` and ${rest} more. See all: mt show_shares --only-here` : '';
   return `${plural(only_here, 'file exists', 'files exist')} only on this computer: ${names}${more}`;
 }
 
 /** Describes who else has a newly shared file, and so whether this computer may be switched off. */
-export function whoHasIt({ copies, keepers, kept }: Copies): string {
+export function describeOtherCopies({ copies, keepers, kept }: ShareCopyCounts): string {
   const others = plural(copies, 'other has', 'others have');
   if (kept > 0) return `${others} it now, so you can close this computer.`;
   if (copies > 0) return `${others} it now. Members can fetch it from every computer that has it and is on.`;
@@ -66,7 +66,7 @@ export function whoHasIt({ copies, keepers, kept }: Copies): string {
 
 /** Abbreviates a SHA-1, except with --full or without a terminal. */
 export function shortHash(hash: string): string {
-  return showsWhole() ? hash : `${hash.slice(0, HASH_DIGITS)}…`;
+  return isFullOutput() ? hash : `${hash.slice(0, HASH_DIGITS)}…`;
 }
 
 /**
@@ -93,7 +93,7 @@ export function parseVersion(text: string): number {
 }
 
 /** Describes the router's response to the port mapping request. */
-export function routerSays({ address, problem }: { address: string | null; problem: string | null }): string {
+export function describePortMapping({ address, problem }: { address: string | null; problem: string | null }): string {
   if (address !== null)
     return `passes ${address} on to this computer${problem === null ? '' : ` until its time is over: ${problem}`}`;
   return problem === null ? 'is being asked to pass the port on' : `passes nothing on: ${problem}`;

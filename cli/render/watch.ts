@@ -6,10 +6,10 @@ import { MtError } from '../../codec/errors.ts';
 import { downloadLine } from './downloads.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { isLively } from './paint.ts';
+import { supportsAnsi } from './paint.ts';
 import { pathOf } from './paths.ts';
-import { bar } from './progress.ts';
-import { rowLength } from './screen.ts';
+import { formatBar } from './progress.ts';
+import { terminalWidthOf } from './screen.ts';
 import { table } from './table.ts';
 import { wrap } from './text.ts';
 import { formatDuration, formatRate, percentOf, plural, timeLeftMs } from './units.ts';
@@ -25,11 +25,11 @@ const REASON_INDENT = '    ';
  */
 export async function watchDownloads(read: () => Promise<readonly DownloadRow[]>, signal: AbortSignal): Promise<void> {
   const screen = process.stdout;
-  if (!isLively(screen)) return watchPlain(read, signal);
+  if (!supportsAnsi(screen)) return watchPlain(read, signal);
   const lines = new LiveLines(screen);
   try {
     for (;;) {
-      lines.draw(liveTable(await read(), screen.rows || 24, rowLength(screen)));
+      lines.draw(liveTable(await read(), screen.rows || 24, terminalWidthOf(screen)));
       await pause(REDRAW_MS, signal);
     }
   } finally {
@@ -84,7 +84,7 @@ function liveRow(row: DownloadRow): string[] {
   return [
     pathOf(row.file_name),
     row.group_id,
-    bar(row.bytes_done, row.size, BAR_COLUMNS),
+    formatBar(row.bytes_done, row.size, BAR_COLUMNS),
     `${percentOf(row.bytes_done, row.size)}%`,
     leftMs === null ? (isMoving ? '-' : row.state) : formatDuration(leftMs),
     isMoving ? formatRate(row.rate) : '',

@@ -2,14 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { connectOwn } from '../client/own-socket.ts';
-import type { Adopted } from './program.ts';
+import { connectToOwnDaemon } from '../client/own-socket.ts';
+import type { AdoptedProcess } from './program.ts';
 import { runMt } from './run-mt.ts';
 
 const RECONNECT_MS = 100;
 
 /** Returns a handle on the daemon at `socket`, or null if no daemon responds there. */
-export async function adoptDaemon(socket: string): Promise<Adopted | null> {
+export async function adoptDaemon(socket: string): Promise<AdoptedProcess | null> {
   const run = <T>(...words: string[]) => runMt<T>([...words, '--socket', socket]).catch(nullOn());
   const status = await run<{ pid: number; version: string; fingerprint: string }>('status');
   if (status === null) return null;
@@ -23,7 +23,7 @@ export async function adoptDaemon(socket: string): Promise<Adopted | null> {
  */
 async function untilRefused(path: string): Promise<void> {
   for (;;) {
-    const socket = orNull(() => connectOwn(path).socket);
+    const socket = orNull(() => connectToOwnDaemon(path).socket);
     if (socket === null) return;
     let wasAccepted = false;
     socket.on('error', () => {}).resume();

@@ -12,7 +12,7 @@ export const ENTRY_NAME = 'mini-torrent-server';
 const SEPARATE = ['tracker', 'gateway'];
 
 /** The advice on how to start at boot, without anybody at the computer. */
-export const AT_BOOT = {
+export const AT_BOOT_ADVICE = {
   linux: `To start at boot and outlive your logout, it also needs: ${BEFORE_LOGIN_COMMAND}`,
   macos: 'To start at boot, it also needs automatic login (System Settings, Users & Groups), which FileVault prevents.',
   windows: 'To start at boot, it also needs automatic sign-in. Signing out stops it.',
@@ -32,7 +32,7 @@ export function separateEntries(): string[] {
  * @returns what was done, and a warning if it will have no effect.
  * @throws MtError PERMISSION, DISK_FULL
  */
-export function startServerAtLogin(): { text: string; warning: string | null } {
+export function enableServerAutostart(): { text: string; warning: string | null } {
   // On Windows, a program in the foreground would keep a console window open.
   const args = ['server', 'start', '--no-input', ...(SYSTEM === 'windows' ? [] : ['--foreground'])];
   const { place, warning } = installAutostart(
@@ -41,11 +41,11 @@ export function startServerAtLogin(): { text: string; warning: string | null } {
   );
   const replaced = SEPARATE.filter((program) => removeAutostart(`mini-torrent-${program}`, process.env));
   const also = replaced.length === 0 ? '' : `\nThat replaces the entry of the ${replaced.join(' and of the ')}.`;
-  return { text: `The server starts when you log in: ${place}${also}\n${AT_BOOT}`, warning };
+  return { text: `The server starts when you log in: ${place}${also}\n${AT_BOOT_ADVICE}`, warning };
 }
 
 /** Removes the server's autostart entry. @returns what was done. @throws MtError PERMISSION */
-export function stopServerAtLogin(): string {
+export function disableServerAutostart(): string {
   return removeAutostart(ENTRY_NAME, process.env)
     ? 'It no longer starts when you log in.'
     : 'It was not set to start at login.';

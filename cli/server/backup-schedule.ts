@@ -12,7 +12,7 @@ import { type BackupKind, backupName, lastDailyAt, outdatedBackups } from './bac
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { runMt } from './run-mt.ts';
-import { sentenceOf } from './status.ts';
+import { errorSentenceOf } from './status.ts';
 
 /**
  * The delay before a backup. It batches the changes of one action, and keeps the times in the backups' names distinct.
@@ -95,7 +95,7 @@ export class BackupSchedule {
   async #waitedForMarker(): Promise<boolean> {
     const error = markerError(this.#directory);
     if (error) {
-      this.problem = sentenceOf(error);
+      this.problem = errorSentenceOf(error);
       log('error', this.problem);
       while (markerError(this.#directory) && !this.#stopping.signal.aborted) await this.#idle(CHECK_MS);
       this.problem = null;
@@ -131,7 +131,7 @@ export class BackupSchedule {
     } catch (error) {
       this.#isChanged ||= wasChanged;
       if (signal.aborted) return false;
-      this.problem = sentenceOf(toMtError(fileError(error, `The old backups in ${this.#directory} cannot be deleted`)));
+      this.problem = errorSentenceOf(toMtError(fileError(error, `The old backups in ${this.#directory} cannot be deleted`)));
       log('error', `the backup has failed: ${this.problem}`);
       return false;
     }

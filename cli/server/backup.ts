@@ -10,7 +10,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { ServerBackup } from '../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultPeerDir, ownTrackerDir, ownTrackerInfo, stateDir } from '../../codec/system/base/places.ts';
+import { defaultPeerDir, ownTrackerDir, stateDir, ownTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
@@ -29,7 +29,7 @@ const NOT_RESTORED = ['data-dir', 'socket'];
 const NAMED_FILES = ['cert', 'key', 'config', 'packages', 'backup', 'store'];
 
 /** What the running daemon reports about itself. */
-export interface DaemonFacts {
+export interface RunningDaemonInfo {
   readonly data_dir: string;
   readonly user_id: string | null;
   readonly folders: readonly FolderRoot[];
@@ -41,7 +41,7 @@ export interface DaemonFacts {
  * @param daemon null if no daemon responds.
  * @throws MtError
  */
-export async function backUpServer(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
+export async function backUpServer(file: string, daemon: RunningDaemonInfo | null, signal: AbortSignal) {
   const made = await writeServerBackup(file, daemon, signal);
   // The backup is valid even if this disk is full.
   orNull(() => writeDocument('last-backup', { at: made.last_backup_at }));
@@ -49,7 +49,7 @@ export async function backUpServer(file: string, daemon: DaemonFacts | null, sig
 }
 
 /** Writes a backup without recording it as the last one, as for a temporary file. */
-export async function writeServerBackup(file: string, daemon: DaemonFacts | null, signal: AbortSignal) {
+export async function writeServerBackup(file: string, daemon: RunningDaemonInfo | null, signal: AbortSignal) {
   const folders = daemon?.folders.map(({ group_id, path, mode }) => ({ group_id, path, mode })) ?? [];
   requireOutsideFolders(
     dirname(file),
@@ -60,7 +60,7 @@ export async function writeServerBackup(file: string, daemon: DaemonFacts | null
   const gatewayDir = readDocument('last-start')?.gateway_dir ?? defaultGatewayDir();
   const certificates = GATEWAY_CERTIFICATE_FILES.filter((name) => existsSync(join(gatewayDir, name))).map((name) => {
     const path = join(gatewayDir, name);
-    return [name, explaining(`${path} cannot be read`, () => readFileSync(path, 'utf8'))];
+    return [name, withFileError(`${path} cannot be read`, () => readFileSync(path, 'utf8'))];
   });
   const options = storedOptions() ?? {};
   const storeDirectory = storeDirectoryOf(options);
@@ -112,7 +112,7 @@ interface RestoredFiles {
  * @param daemon a daemon that already runs on this computer.
  * @throws MtError
  */
-export async function restoreServer(file: string, daemon: DaemonFacts | null, files?: RestoredFiles) {
+export async function restoreServer(file: string, daemon: RunningDaemonInfo | null, files?: RestoredFiles) {
   requireNoServerData();
   refuseDirectory(file);
   const here = keysIn(daemon?.data_dir ?? defaultPeerDir(process.env));
@@ -124,7 +124,7 @@ export async function restoreServer(file: string, daemon: DaemonFacts | null, fi
     writeDocument('options', options);
     if (restored.server?.has_store) writeDocument('store', {});
     if (restored.server?.offsite) writeDocument('offsite-restored', restored.server.offsite);
-    explaining(`The certificate cannot be written to ${defaultGatewayDir()}`, () => {
+    withFileError(`The certificate cannot be written to ${defaultGatewayDir()}`, () => {
       makePrivateDirectory(defaultGatewayDir());
       for (const name of GATEWAY_CERTIFICATE_FILES.filter((name) => name in certificates))
         replaceFileSync(join(defaultGatewayDir(), name), certificates[name]!, { isDurable: true });
@@ -167,8 +167,8 @@ function refuseDirectory(path: string): void {
  * server.
  */
 export function requireNoServerData(): void {
-  const marks = [join(ownTrackerDir(process.env), 'tracker.sqlite'), join(defaultGatewayDir(), 'identity.pem')];
-  const used = marks.filter((path) => orNull(() => statSync(path).size)).map((path) => dirname(path));
+  const dataFiles = [join(ownTrackerDir(process.env), 'tracker.sqlite'), join(defaultGatewayDir(), 'identity.pem')];
+  const used = dataFiles.filter((path) => orNull(() => statSync(path).size)).map((path) => dirname(path));
   if (used.length === 0) return;
   throw new MtError(
     'DESTINATION_EXISTS',
@@ -180,10 +180,10 @@ export function requireNoServerData(): void {
 function remainingSteps(
   { server, alone, suspended_links }: Restored,
   options: ServerOptions,
-  here: DaemonFacts | null,
+  here: RunningDaemonInfo | null,
   files: RestoredFiles | undefined,
 ): string[] {
-  const address = orNull(() => readFileSync(ownTrackerInfo(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
+  const address = orNull(() => readFileSync(ownTrackerInfoPath(ownTrackerDir(process.env)), 'utf8').split('\n')[0]);
   const name = options.domain ?? orNull(() => new URL(options.url as string).hostname);
   const missing = NAMED_FILES.filter(
     (option) => typeof options[option] === 'string' && options[option] !== STORE_OFF && !existsSync(options[option]),
@@ -242,7 +242,7 @@ function keysIn(...directories: string[]): string[] {
   return directories.flatMap((directory) => orNull(() => keyOf(directory)) ?? []);
 }
 
-function explaining<T>(what: string, work: () => T): T {
+function withFileError<T>(what: string, work: () => T): T {
   try {
     return work();
   } catch (cause) {

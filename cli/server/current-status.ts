@@ -5,8 +5,8 @@ import { nullOn } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';
 import { markerError } from './backup-marker.ts';
 import { damageWarnings } from './files.ts';
-import { askSupervisor } from './socket.ts';
-import { type ProgramStatus, RESTART, type ServerStatus, type ServerWarning, sentenceOf } from './status.ts';
+import { querySupervisor } from './socket.ts';
+import { type ProgramStatus, RESTART_COMMANDS, type ServerStatus, type ServerWarning, errorSentenceOf } from './status.ts';
 import { lacksLingering } from './systemd.ts';
 
 /** The only release whose supervisor reports neither versions nor warnings. */
@@ -19,14 +19,14 @@ const NO_LINGERING = {
 
 /** Returns the server's status, or null if no server runs. @throws MtError TIMEOUT */
 export async function currentStatus(): Promise<ServerStatus | null> {
-  const answer = await askSupervisor();
+  const answer = await querySupervisor();
   return answer && withLocalWarnings(answer);
 }
 
 export function withLocalWarnings(answer: ServerStatus): ServerStatus {
   const status = Object.hasOwn(answer, 'version') ? answer : ofFirstRelease(answer);
   const unmarked = status.backup_dir && markerError(status.backup_dir);
-  const backup_problem = unmarked ? sentenceOf(unmarked) : status.backup_problem;
+  const backup_problem = unmarked ? errorSentenceOf(unmarked) : status.backup_problem;
   const warnings = [
     ...status.programs.flatMap(programWarnings),
     ...status.warnings,
@@ -47,7 +47,7 @@ export function furtherWarnings({ warnings }: ServerStatus): ServerWarning[] {
 
 /** Returns the local server's warnings that would make one of its URLs, such as a link, unreachable. */
 export async function whyUnreachable(address: string): Promise<string[]> {
-  const status = await askSupervisor().catch(nullOn());
+  const status = await querySupervisor().catch(nullOn());
   if (!status?.url || !address.startsWith(`${status.url}/`)) return [];
   const all = [...status.programs.flatMap(programWarnings), ...(status.warnings ?? [])];
   return all
@@ -60,7 +60,7 @@ function programWarnings({ name, state, message }: ProgramStatus): ServerWarning
   if (message === null) return [];
   if (state === 'running') return [{ code: 'CERTIFICATE', message }];
   const what =
-    state === 'failed' ? `has failed. Repair it, and run ${RESTART}` : 'does not run, and the server keeps trying';
+    state === 'failed' ? `has failed. Repair it, and run ${RESTART_COMMANDS}` : 'does not run, and the server keeps trying';
   return [{ code: 'NOT_RUNNING', message: `The ${name} ${what}. ${message}` }];
 }
 
@@ -78,6 +78,6 @@ function versionWarnings({ programs, version }: ServerStatus): ServerWarning[] {
   const others = [...programs, { name: 'supervisor', version }].filter((one) => one.version && one.version !== VERSION);
   if (others.length === 0) return [];
   const names = others.map((one) => `${one.name} ${one.version}`).join(', ');
-  const message = `mt has version ${VERSION}, but the server still runs: ${names}. To restart it: ${RESTART}`;
+  const message = `mt has version ${VERSION}, but the server still runs: ${names}. To restart it: ${RESTART_COMMANDS}`;
   return [{ code: 'OTHER_VERSION', message }];
 }

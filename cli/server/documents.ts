@@ -3,7 +3,7 @@
 import * as v from 'valibot';
 import { offsiteOptionsSchema } from '../../codec/control/server-backup.ts';
 import { offsiteRecordSchema, offsiteSettingsSchema } from './offsite-state.ts';
-import { type Outcome, RESTART, storedErrorSchema } from './status.ts';
+import { type LaunchOutcome, RESTART_COMMANDS, storedErrorSchema } from './status.ts';
 
 /** The options of `mt server start` by name, with absolute paths. */
 const optionsSchema = v.record(v.string(), v.union([v.string(), v.literal(true)]));
@@ -23,7 +23,7 @@ export type LastStart = Readonly<v.InferOutput<typeof lastStartSchema>>;
 
 export const launchSchema = v.object({
   options: optionsSchema,
-  /** The output format. `parent`: the supervisor runs in the background, and writes its `Outcome` to stdout. */
+  /** The output format. `parent`: the supervisor runs in the background, and writes its `LaunchOutcome` to stdout. */
   output: v.picklist(['parent', 'text', 'json']),
   /** Whether `--yes` was given. */
   is_confirmed: v.optional(v.boolean()),
@@ -31,7 +31,7 @@ export const launchSchema = v.object({
 export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
 
 /**
- * The schema of an `Outcome`. It checks only the status fields that `mt server start` acts on; the rest is printed
+ * The schema of an `LaunchOutcome`. It checks only the status fields that `mt server start` acts on; the rest is printed
  * unchanged.
  */
 const outcomeSchema = v.union([
@@ -74,7 +74,7 @@ export const DOCUMENTS = {
   /** The request from `mt server start` to the supervisor that systemd is starting. */
   launch: v.object({ ...timeSchema.entries, launch: launchSchema }),
   /** That supervisor's response. */
-  outcome: v.custom<Outcome>((value) => v.is(outcomeSchema, value)),
+  outcome: v.custom<LaunchOutcome>((value) => v.is(outcomeSchema, value)),
 };
 export type DocumentName = keyof typeof DOCUMENTS;
 export type Document<N extends DocumentName> = Readonly<v.InferOutput<(typeof DOCUMENTS)[N]>>;
@@ -83,12 +83,12 @@ export type Document<N extends DocumentName> = Readonly<v.InferOutput<(typeof DO
  * For each file, its description and the advice if it is damaged. The files that are not listed are markers, or last
  * for only one start.
  */
-export const IF_DAMAGED: Partial<Record<DocumentName, { readonly what: string; readonly advice: string }>> = {
+export const DAMAGE_MESSAGES: Partial<Record<DocumentName, { readonly what: string; readonly advice: string }>> = {
   options: {
     what: "The server's options",
     advice: 'Correct that file, or delete it and give the options to mt server start again.',
   },
-  'last-start': { what: "The facts of the server's last start", advice: `To write them again: ${RESTART}` },
+  'last-start': { what: "The facts of the server's last start", advice: `To write them again: ${RESTART_COMMANDS}` },
   'registration-due': {
     what: 'The settings of --registration',
     advice: 'Give them again: mt server start --registration invited (or open)',

@@ -1,16 +1,16 @@
 // Login administration with the cluster key, at this computer's server: the second factor, login codes, and the first
 // operator.
-import { ofOwnTracker } from './registration.ts';
+import { ownTrackerCommand } from './registration.ts';
 import { runMt } from './run-mt.ts';
 
 /** Sets the policy that logins need a second factor. @throws MtError */
 export async function requireSecondFactor(signal: AbortSignal): Promise<void> {
-  await runMt(ofOwnTracker('limits', '--second-factor=required'), { signal });
+  await runMt(ownTrackerCommand('limits', '--second-factor=required'), { signal });
 }
 
 /** Creates a login code for a user. @throws MtError */
 export async function issueLoginCode(userId: string, signal: AbortSignal): Promise<string> {
-  return (await runMt<{ login_code: string }>(ofOwnTracker('users', 'login_code', userId), { signal })).login_code;
+  return (await runMt<{ login_code: string }>(ownTrackerCommand('users', 'login_code', userId), { signal })).login_code;
 }
 
 /**
@@ -19,6 +19,6 @@ export async function issueLoginCode(userId: string, signal: AbortSignal): Promi
  * @throws MtError
  */
 export async function makeFirstOperator(userId: string, signal: AbortSignal): Promise<{ url: string | null } | null> {
-  const { users } = await runMt<{ users: unknown[] }>(ofOwnTracker('users', 'list'), { signal });
-  return users.length > 1 ? null : await runMt(ofOwnTracker('users', 'operator', userId), { signal });
+  const { users } = await runMt<{ users: unknown[] }>(ownTrackerCommand('users', 'list'), { signal });
+  return users.length > 1 ? null : await runMt(ownTrackerCommand('users', 'operator', userId), { signal });
 }

@@ -9,9 +9,9 @@ import { ownServerDir, stateDir } from '../../codec/system/base/places.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
-import { DOCUMENTS, type Document, type DocumentName, IF_DAMAGED, type ServerOptions } from './documents.ts';
+import { DOCUMENTS, type Document, type DocumentName, DAMAGE_MESSAGES, type ServerOptions } from './documents.ts';
 import { REACH_OPTIONS } from './reach-options.ts';
-import { type ProgramName, type ServerWarning, sentenceOf } from './status.ts';
+import { type ProgramName, type ServerWarning, errorSentenceOf } from './status.ts';
 
 const DAMAGED_SUFFIX = /\.json\.damaged-\d+$/;
 
@@ -39,7 +39,7 @@ export function readDocument<N extends DocumentName>(name: N): Document<N> | nul
  * @returns null if it is missing.
  * @throws MtError INVALID_ARGUMENT if it is damaged.
  */
-export function readIntact<N extends DocumentName>(name: N): Document<N> | null {
+export function readIntactDocument<N extends DocumentName>(name: N): Document<N> | null {
   if (isDamaged(name)) throw damageError(name);
   return readDocument(name);
 }
@@ -60,7 +60,7 @@ export function writeDocument<N extends DocumentName>(name: N, value: Document<N
   const path = pathOf(name);
   try {
     makePrivateDirectory(serverDir());
-    if (name in IF_DAMAGED && isDamaged(name)) renameSync(path, `${path}.damaged-${Date.now()}`);
+    if (name in DAMAGE_MESSAGES && isDamaged(name)) renameSync(path, `${path}.damaged-${Date.now()}`);
     replaceFileSync(path, `${text}\n`, { isDurable: true });
   } catch (cause) {
     throw fileError(cause, `${path} cannot be written`);
@@ -77,12 +77,12 @@ export function removeDocument(name: DocumentName): void {
  * @throws MtError INVALID_ARGUMENT
  */
 export function storedOptions(): ServerOptions | null {
-  return readIntact('options');
+  return readIntactDocument('options');
 }
 
 /** Returns a warning for each damaged file, and for each damaged copy that was kept when a file was rewritten. */
 export function damageWarnings(): ServerWarning[] {
-  const damaged = (Object.keys(IF_DAMAGED) as DocumentName[]).filter(isDamaged).map(damageError).map(sentenceOf);
+  const damaged = (Object.keys(DAMAGE_MESSAGES) as DocumentName[]).filter(isDamaged).map(damageError).map(errorSentenceOf);
   const kept = (orNull(() => readdirSync(serverDir())) ?? [])
     .filter((name) => DAMAGED_SUFFIX.test(name))
     .map(
@@ -101,7 +101,7 @@ function isDamaged(name: DocumentName): boolean {
 }
 
 function damageError(name: DocumentName): MtError {
-  const { what = "The server's data", advice = 'Delete that file.' } = IF_DAMAGED[name] ?? {};
+  const { what = "The server's data", advice = 'Delete that file.' } = DAMAGE_MESSAGES[name] ?? {};
   return new MtError('INVALID_ARGUMENT', `${what} in ${pathOf(name)} are damaged`, advice);
 }
 
@@ -112,7 +112,7 @@ export function programOf(option: string): ProgramName | null {
   return option === 'tracker-listen' || option in REACH_OPTIONS ? 'tracker' : 'gateway';
 }
 
-export function areStored(options: ServerOptions): boolean {
+export function matchesStoredOptions(options: ServerOptions): boolean {
   return JSON.stringify(options) === JSON.stringify(readDocument('options'));
 }
 

@@ -2,17 +2,17 @@
 // start, so a restart picks up the change.
 import { createServer } from 'node:net';
 import { HTTPS_PORT } from '../../codec/control/acme.ts';
-import type { Report } from '../../codec/control/supervision.ts';
+import type { ProgramReport } from '../../codec/control/supervision.ts';
 import type { LastStart } from './documents.ts';
-import { addressChanged } from './messages.ts';
-import { hasMoved, hostOf, ownAddresses } from './network.ts';
-import { RESTART, type ServerWarning } from './status.ts';
+import { addressChangedText } from './messages.ts';
+import { hasAddressChanged, hostOf, ownAddresses } from './network.ts';
+import { RESTART_COMMANDS, type ServerWarning } from './status.ts';
 
 type Known = Pick<LastStart, 'url' | 'is_own_address' | 'had_https_port'>;
 
 export class GatewayWatch {
   #known: Known | null;
-  #report: Report = {};
+  #report: ProgramReport = {};
   /** This computer's IP addresses when the gateway started. */
   #addresses: string[] = [];
   /** The URL that people know: the first since the options last changed or the server started. */
@@ -29,7 +29,7 @@ export class GatewayWatch {
     return this.#known;
   }
 
-  onReady(report: Report & { url: string }): void {
+  onReady(report: ProgramReport & { url: string }): void {
     const { url, port } = report;
     const before = this.#known?.url === url ? this.#known : null;
     this.#report = report;
@@ -45,7 +45,7 @@ export class GatewayWatch {
   /** Returns why the gateway should restart, or null if a restart would improve nothing. */
   async reasonToRestart(): Promise<string | null> {
     const { url, finds_address } = this.#report;
-    if (url && finds_address && hasMoved(hostOf(url), { before: this.#addresses, now: ownAddresses() }))
+    if (url && finds_address && hasAddressChanged(hostOf(url), { before: this.#addresses, now: ownAddresses() }))
       return 'This computer has another address.';
     return this.#hasLostPort && (await isFree(HTTPS_PORT)) ? `Port ${HTTPS_PORT} is available again.` : null;
   }
@@ -63,8 +63,8 @@ export class GatewayWatch {
     const messages = {
       ADDRESS_GONE:
         isGone &&
-        `This computer no longer has the address ${host}, so links and invitations with it do not work. Give it that address again, or run: ${RESTART}${finds_address ? '' : ', with another --url or --listen'}`,
-      ADDRESS_CHANGED: this.#firstUrl !== url && addressChanged(this.#firstUrl!),
+        `This computer no longer has the address ${host}, so links and invitations with it do not work. Give it that address again, or run: ${RESTART_COMMANDS}${finds_address ? '' : ', with another --url or --listen'}`,
+      ADDRESS_CHANGED: this.#firstUrl !== url && addressChangedText(this.#firstUrl!),
       HTTPS_PORT: this.#hasLostPort ? `${lost} ${notice}` : lacksCertificate && notice,
     };
     return Object.entries(messages).flatMap(([code, message]) => (message ? { code, message } : []));

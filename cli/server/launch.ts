@@ -15,7 +15,7 @@ import { logFile, serverDir } from './files.ts';
 import { withJitless } from './jitless.ts';
 import { openLog } from './log.ts';
 import { mtArguments } from './run-mt.ts';
-import type { Launched, Outcome } from './status.ts';
+import type { Launched, LaunchOutcome } from './status.ts';
 import { launchUnderSystemd } from './systemd.ts';
 
 const UNDER_SYSTEMD = 'systemd runs it. Its log: journalctl --user -u mini-torrent-server';
@@ -43,13 +43,13 @@ export async function launchInBackground(wanted: Omit<Launch, 'output'>, signal:
   const ended = once(child, 'exit');
   const interrupt = (): boolean => child.kill();
   signal.addEventListener('abort', interrupt);
-  let said = '';
+  let stdoutText = '';
   for await (const text of child.stdout!.setEncoding('utf8')) {
-    said += text;
-    if (said.endsWith('\n')) break;
+    stdoutText += text;
+    if (stdoutText.endsWith('\n')) break;
   }
   signal.removeEventListener('abort', interrupt);
-  const outcome = said.endsWith('\n') && !signal.aborted ? (JSON.parse(said) as Outcome) : null;
+  const outcome = stdoutText.endsWith('\n') && !signal.aborted ? (JSON.parse(stdoutText) as LaunchOutcome) : null;
   if (outcome && 'status' in outcome) {
     child.unref();
     return SYSTEM === 'linux' && orNull(serverStartsAtLogin) ? withSecondLine(outcome, BESIDE_SYSTEMD) : outcome;

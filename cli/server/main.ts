@@ -6,11 +6,11 @@ import { orNull } from '../../codec/or-null.ts';
 import { onReloadSignal, onStopSignal } from '../../codec/system/process/signals.ts';
 import { withLocalWarnings } from './current-status.ts';
 import { type Launch, launchSchema } from './documents.ts';
-import { areStored, writeDocument } from './files.ts';
+import { matchesStoredOptions, writeDocument } from './files.ts';
 import { removeJitless } from './jitless.ts';
 import { log } from './log.ts';
 import { claimSocket } from './socket.ts';
-import { type Outcome, sentenceOf } from './status.ts';
+import { type LaunchOutcome, errorSentenceOf } from './status.ts';
 import { Supervisor } from './supervisor.ts';
 import { takeRequestedLaunch } from './systemd.ts';
 
@@ -25,12 +25,12 @@ async function main({ output, ...own }: Launch): Promise<void> {
     isStopping = true;
     void supervisor.stop(isStarted).then(() => process.exit(0));
   };
-  const tell = (outcome: Outcome): void => {
+  const reportOutcome = (outcome: LaunchOutcome): void => {
     if (requested) orNull(() => writeDocument('outcome', outcome));
     if (output === 'parent') process.stdout.write(`${JSON.stringify(outcome)}\n`);
     else if (output === 'json')
       process.stdout.write(`${JSON.stringify('error' in outcome ? outcome : outcome.status)}\n`);
-    else if ('error' in outcome) process.stderr.write(`${sentenceOf(outcome.error)}\n`);
+    else if ('error' in outcome) process.stderr.write(`${errorSentenceOf(outcome.error)}\n`);
     else {
       process.stdout.write(`${outcome.text}\n`);
       for (const { message } of outcome.status.warnings) log('warn', message);
@@ -42,14 +42,14 @@ async function main({ output, ...own }: Launch): Promise<void> {
     await supervisor.start(await claimSocket({ status: () => supervisor.status(), stop }));
     isStarted = true;
     const status = withLocalWarnings(supervisor.status());
-    tell({ status, text: supervisor.readyText(status) });
+    reportOutcome({ status, text: supervisor.readyText(status) });
   } catch (thrown) {
     if (isStopping) return;
     const error = toMtError(thrown);
     if (error.cause && error.code === 'INTERNAL') console.error(error.cause);
     await supervisor.stop(false);
-    if (areStored(options) && error.code !== 'DATA_DIR_LOCKED') orNull(() => writeDocument('failure', error.toWire()));
-    tell({ error: error.toWire() });
+    if (matchesStoredOptions(options) && error.code !== 'DATA_DIR_LOCKED') orNull(() => writeDocument('failure', error.toWire()));
+    reportOutcome({ error: error.toWire() });
     process.exit(error.exit);
   }
 }

@@ -8,7 +8,7 @@ import { blockBytesOf, freeBytes } from '../../codec/system/files/disks.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { formatSize, formatTime } from '../render/units.ts';
 import { defaultGatewayDir, readDocument } from './files.ts';
-import { type FullStatus, RESTART, type ServerStatus, type ServerWarning } from './status.ts';
+import { type FullStatus, RESTART_COMMANDS, type ServerStatus, type ServerWarning } from './status.ts';
 
 /** A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of those. */
 const LOW_SHARE = 0.05;
@@ -21,7 +21,7 @@ const CERTIFICATE_NOTICE_MS = 14 * DAY_MS;
 
 type Measures = Pick<FullStatus, 'disk_free' | 'disk_size' | 'certificate_until' | 'warnings'>;
 
-export function measure({ store }: Pick<ServerStatus, 'store'>, nowMs: number): Measures {
+export function measureServer({ store }: Pick<ServerStatus, 'store'>, nowMs: number): Measures {
   const own = diskOf(stateDir(process.env));
   const ofStore = store && store.state !== 'missing' ? diskOf(store.path) : null;
   const shown = store ? ofStore : own;
@@ -37,7 +37,7 @@ export function measure({ store }: Pick<ServerStatus, 'store'>, nowMs: number): 
       message: `The disk of ${path} is almost full: ${formatSize(free)} of ${formatSize(size)} are free. Free some space.`,
     }));
   if (given !== null && given - nowMs < CERTIFICATE_NOTICE_MS) {
-    const message = `The certificate in ${cert} is valid only until ${formatTime(given)}. Replace it, and run ${RESTART}`;
+    const message = `The certificate in ${cert} is valid only until ${formatTime(given)}. Replace it, and run ${RESTART_COMMANDS}`;
     warnings.push({ code: 'CERTIFICATE_ENDS', message });
   }
   return {

@@ -1,5 +1,5 @@
 // The messages of `mt server start`: when it is ready, and when a program cannot start.
-import type { Report } from '../../codec/control/supervision.ts';
+import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
@@ -20,16 +20,16 @@ const PROGRAMS = {
   gateway: { command: 'mt gateway', listen: '--listen IP:PORT (--peer-listen for the port that daemons use)' },
 } as const;
 
-export interface Started {
+export interface ServerStartInfo {
   readonly options: ServerOptions;
-  readonly reported: Report;
+  readonly reported: ProgramReport;
   /** The previous start. null at the first start, and after a restore or a switch from separate programs. */
   readonly last: LastStart | null;
   readonly status: Pick<ServerStatus, 'programs' | 'store' | 'warnings'>;
 }
 
 /** Returns the text printed once the server has started. It omits what the warnings already cover. */
-export function readyText(started: Started): string {
+export function readyText(started: ServerStartInfo): string {
   const { options, reported, status } = started;
   const { url, fingerprint, notice, has_groups } = reported;
   const warns = (wanted: string): boolean => status.warnings.some(({ code }) => code === wanted);
@@ -48,14 +48,14 @@ export function readyText(started: Started): string {
   return lines.filter(Boolean).join('\n');
 }
 
-function changedAddress({ reported, last }: Started): string | null {
+function changedAddress({ reported, last }: ServerStartInfo): string | null {
   const former = last?.url ?? reported.former_url;
   if (!former || former === reported.url) return null;
   const adopted = last ? '' : ' If mt gateway ran here with options, stop the server and start it with those.';
-  return `${addressChanged(former)}${adopted}`;
+  return `${addressChangedText(former)}${adopted}`;
 }
 
-export function addressChanged(formerUrl: string): string {
+export function addressChangedText(formerUrl: string): string {
   return `The server's address has changed from ${formerUrl}. If that no longer leads here, earlier links work only with the new address in them, and members who lose the connection run mt join with a new code (mt invite).`;
 }
 
@@ -69,7 +69,7 @@ function aboutPackages({ packages }: ServerOptions, url: string): string {
   return `Members download the program at ${url}/get/`;
 }
 
-function replacedCluster({ reported, last }: Started): string | null {
+function replacedCluster({ reported, last }: ServerStartInfo): string | null {
   if (last === null || last.id === seriesOf(reported.cluster_id!)) return null;
   return `
 This is a new cluster without groups, not the one that ran here before.
@@ -82,7 +82,7 @@ To go on with this one: mt join`;
  * instance, and about its own command line.
  * @param stored the options of the previous start or a restore, which the user has not typed now.
  */
-export function explainedFailure(error: unknown, name: keyof typeof PROGRAMS, stored: ServerOptions): unknown {
+export function explainStartFailure(error: unknown, name: keyof typeof PROGRAMS, stored: ServerOptions): unknown {
   if (!isMtError(error)) return error;
   const { command, listen } = PROGRAMS[name];
   if (error.code === 'DATA_DIR_LOCKED') {

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { orNull } from '../../codec/or-null.ts';
 import type { ServerOptions } from './documents.ts';
-import { areStored, readDocument } from './files.ts';
+import { matchesStoredOptions, readDocument } from './files.ts';
 
 export const NETWORK_MS_MAX = 60_000;
 export const WAITING_FOR_NETWORK = `This computer lacks an address that the server had. The start waits up to ${NETWORK_MS_MAX / 1_000} s for it.`;
@@ -16,7 +16,7 @@ const LINK_LOCAL = /^(169\.254\.|fe[89ab].:)/i;
  */
 export function waitsForNetwork(options: ServerOptions): boolean {
   const last = readDocument('last-start');
-  if (last === null || !areStored(options)) return false;
+  if (last === null || !matchesStoredOptions(options)) return false;
   return lacksNetwork(options, last.url, ownAddresses());
 }
 
@@ -32,7 +32,7 @@ export function hostOf(url: string): string {
  * Reports whether a new address has replaced the gateway's. An address that existed before, such as a container
  * bridge's, does not count: the cable may only be unplugged.
  */
-export function hasMoved(host: string, { before, now }: Record<'before' | 'now', readonly string[]>): boolean {
+export function hasAddressChanged(host: string, { before, now }: Record<'before' | 'now', readonly string[]>): boolean {
   if (now.includes(host) && !LOCAL_OR_ANY.test(host)) return false;
   const isUsable = (one: string): boolean => !LOCAL_OR_ANY.test(one) && !LINK_LOCAL.test(one);
   return now.some((one) => isUsable(one) && isIP(one) === isIP(host) && !before.includes(one));

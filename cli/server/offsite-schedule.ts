@@ -6,7 +6,7 @@ import { hasDocument, readDocument, writeDocument } from './files.ts';
 import { log } from './log.ts';
 import { isCopyDue, OFFSITE_RETRY } from './offsite-state.ts';
 import { runMt } from './run-mt.ts';
-import { sentenceOf } from './status.ts';
+import { errorSentenceOf } from './status.ts';
 
 /** How often the schedule checks the clock and the settings of `mt offsite start`. */
 const CHECK_MS = 3_000;
@@ -48,7 +48,7 @@ export class OffsiteSchedule {
         const { state } = await runMt<{ state: string }>(['offsite', 'run', '--socket', this.#socket], { signal });
         log(state === 'complete' ? 'info' : 'warn', `an off-site copy was made; its state is ${state}`);
       } catch (error) {
-        if (!signal.aborted) log('error', `the off-site copy has failed: ${sentenceOf(toMtError(error))}`);
+        if (!signal.aborted) log('error', `the off-site copy has failed: ${errorSentenceOf(toMtError(error))}`);
         pause = { startedAt: settings.started_at, untilMs: performance.now() + OFFSITE_RETRY.minMs };
       }
     }

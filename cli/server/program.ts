@@ -6,13 +6,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../codec/backoff.ts';
-import { type Report, SUPERVISED_VARIABLE } from '../../codec/control/supervision.ts';
+import { type ProgramReport, SUPERVISED_VARIABLE } from '../../codec/control/supervision.ts';
 import { type ErrorCode, MtError, toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { logFile } from './files.ts';
 import { log, openLog } from './log.ts';
 import { mtArguments } from './run-mt.ts';
-import { type ProgramName, type ProgramStatus, type ServerWarning, sentenceOf } from './status.ts';
+import { type ProgramName, type ProgramStatus, type ServerWarning, errorSentenceOf } from './status.ts';
 
 const BACKOFF = { minMs: 500, maxMs: 30_000 };
 /** A run of this length resets the backoff. */
@@ -35,7 +35,7 @@ interface Start {
 }
 
 /** An instance of the program that the supervisor did not start. */
-export interface Adopted {
+export interface AdoptedProcess {
   readonly pid: number;
   readonly version: string;
   /** The fingerprint of its key. */
@@ -50,18 +50,18 @@ export interface ProgramSpec<Name extends string = ProgramName> {
   readonly words: () => string[];
   readonly env: NodeJS.ProcessEnv;
   readonly isForeground: boolean;
-  readonly onReport: (report: Report) => void;
+  readonly onReport: (report: ProgramReport) => void;
   /** Reports whether a listen address is currently missing. Programs report that as a bad option. */
   readonly lacksAddress: () => boolean;
   /** Handles the one kind of request that the program sends. */
-  readonly answer?: () => Promise<object>;
+  readonly respond?: () => Promise<object>;
   /** Finds a running instance that holds the program's data. */
-  readonly adopt?: () => Promise<Adopted | null>;
+  readonly adopt?: () => Promise<AdoptedProcess | null>;
 }
 
 export class Program<Name extends string = ProgramName> {
   /** Why the program last exited unexpectedly, as a sentence. */
-  lastEnd: string | null = null;
+  lastExitReason: string | null = null;
   readonly #spec: ProgramSpec<Name>;
   readonly #stopping = new AbortController();
   readonly #firstReady = Promise.withResolvers<void>();
@@ -69,10 +69,10 @@ export class Program<Name extends string = ProgramName> {
   #wasReady = false;
   #isRestartWanted = false;
   #status: ProgramStatus<Name>;
-  #warnings: NonNullable<Report['warnings']> = {};
+  #warnings: NonNullable<ProgramReport['warnings']> = {};
   #child: ChildProcess | null = null;
-  #adopted: Adopted | null = null;
-  #kept: Promise<void> = Promise.resolve();
+  #adopted: AdoptedProcess | null = null;
+  #supervising: Promise<void> = Promise.resolve();
 
   constructor(spec: ProgramSpec<Name>) {
     this.#spec = spec;
@@ -97,7 +97,7 @@ export class Program<Name extends string = ProgramName> {
    * @throws MtError for any other failure.
    */
   start(start: Start): Promise<void> {
-    this.#kept = this.#keep(start);
+    this.#supervising = this.#supervise(start);
     return Promise.race([this.ready, this.#firstRetry.promise]);
   }
 
@@ -120,7 +120,7 @@ export class Program<Name extends string = ProgramName> {
     this.#child?.stdin?.destroy();
     // Node sends no signal once it has reaped the child, so the id cannot be another process's.
     const timer = setTimeout(() => this.#child?.kill('SIGKILL'), STOP_MS_MAX);
-    await this.#kept;
+    await this.#supervising;
     clearTimeout(timer);
   }
 
@@ -129,7 +129,7 @@ export class Program<Name extends string = ProgramName> {
     if (this.#status.state === 'running') this.#child?.kill('SIGHUP');
   }
 
-  async #keep({ busyUntilMs, retries }: Start): Promise<void> {
+  async #supervise({ busyUntilMs, retries }: Start): Promise<void> {
     const { signal } = this.#stopping;
     const { name } = this.#spec;
     this.#update({ state: 'restarting', message: 'It is starting.' });
@@ -148,9 +148,9 @@ export class Program<Name extends string = ProgramName> {
       const isTransient =
         failure === null || TRANSIENT.includes(error.code) || (lackedAddress && error.code === 'INVALID_ARGUMENT');
       const mayPass = isAwaited || (isTransient && (this.#wasReady || retries(error)));
-      log('error', `the ${name} ${mayPass ? 'is restarted' : 'has failed'}: ${sentenceOf(error)}`);
-      this.#update({ state: mayPass ? 'restarting' : 'failed', pid: null, message: sentenceOf(error) });
-      if (!isAwaited) this.lastEnd = sentenceOf({ message: error.message });
+      log('error', `the ${name} ${mayPass ? 'is restarted' : 'has failed'}: ${errorSentenceOf(error)}`);
+      this.#update({ state: mayPass ? 'restarting' : 'failed', pid: null, message: errorSentenceOf(error) });
+      if (!isAwaited) this.lastExitReason = errorSentenceOf({ message: error.message });
       if (!mayPass) return this.#firstReady.reject(error);
       if (!isAwaited) this.#firstRetry.resolve();
       if (isAwaited || performance.now() - beganMs > STEADY_MS) attempt = 0;
@@ -198,9 +198,9 @@ export class Program<Name extends string = ProgramName> {
     child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       const lines = (rest + text).split('\n');
       rest = lines.pop()!;
-      for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as Report) ?? [])) {
+      for (const report of lines.flatMap((line) => orNull(() => JSON.parse(line) as ProgramReport) ?? [])) {
         onReport(report);
-        if (report.question) void this.#answer(child);
+        if (report.question) void this.#respond(child);
         this.#warnings = { ...this.#warnings, ...report.warnings };
         if (report.version) this.#update({ version: report.version });
         if (report.failure) failure = MtError.fromWire(report.failure);
@@ -213,12 +213,12 @@ export class Program<Name extends string = ProgramName> {
     });
   }
 
-  async #answer({ stdin }: ChildProcess): Promise<void> {
-    const answer = await this.#spec.answer!().then(
+  async #respond({ stdin }: ChildProcess): Promise<void> {
+    const respond = await this.#spec.respond!().then(
       (result) => ({ result }),
       (error: unknown) => ({ error: toMtError(error).toWire() }),
     );
-    if (stdin?.writable) stdin.write(`${JSON.stringify(answer)}\n`);
+    if (stdin?.writable) stdin.write(`${JSON.stringify(respond)}\n`);
   }
 
   #onReady(pid: number): void {

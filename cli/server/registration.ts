@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { knownTrackers, ownTrackerDir } from '../../codec/system/base/places.ts';
-import type { Named } from '../../codec/tracker/people-api.ts';
+import { defaultTrackerInfoPath, ownTrackerDir } from '../../codec/system/base/places.ts';
+import type { NameSubject } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';
 
@@ -42,7 +42,7 @@ export function abandonRegistration(): void {
 
 /** Sets the policy on a running server. @returns the message for the user. @throws MtError */
 export async function setRegistration(registration: Registration, signal: AbortSignal): Promise<string> {
-  await runMt(ofOwnTracker('limits', `--registration=${registration}`), { signal });
+  await runMt(ownTrackerCommand('limits', `--registration=${registration}`), { signal });
   return registration === 'open' ? 'Anybody who reaches it can create an account.' : 'New accounts need an invitation.';
 }
 
@@ -51,18 +51,18 @@ export async function addAccount(
   { user_id, password }: { user_id: string; password: string },
   signal: AbortSignal,
 ): Promise<void> {
-  await runMt(ofOwnTracker('users', 'add', user_id, '--password-stdin'), { input: password, signal });
+  await runMt(ownTrackerCommand('users', 'add', user_id, '--password-stdin'), { input: password, signal });
 }
 
 /** Sets a display name with the cluster key. @param name null removes it. @throws MtError */
-export async function assignDisplayName(of: Named, name: string | null, signal: AbortSignal): Promise<void> {
+export async function assignDisplayName(of: NameSubject, name: string | null, signal: AbortSignal): Promise<void> {
   const subject = of.kind === 'server' ? '--server' : `--${of.kind}=${of.id}`;
-  await runMt(ofOwnTracker('display_name', subject, name === null ? '--remove' : `--set=${name}`), { signal });
+  await runMt(ownTrackerCommand('display_name', subject, name === null ? '--remove' : `--set=${name}`), { signal });
 }
 
 /** Returns the accounts that are in no group. @throws MtError */
 export async function accountsWithoutGroup(): Promise<string[]> {
-  const { users } = await runMt<{ users: { user_id: string; memberships?: number }[] }>(ofOwnTracker('users', 'list'));
+  const { users } = await runMt<{ users: { user_id: string; memberships?: number }[] }>(ownTrackerCommand('users', 'list'));
   // A sole account is the founder's, which exists before the first group.
   return users.length === 1 ? [] : users.filter(({ memberships }) => memberships === 0).map(({ user_id }) => user_id);
 }
@@ -71,6 +71,6 @@ export async function accountsWithoutGroup(): Promise<string[]> {
  * Returns the arguments of an `mt trackerd` command for this server's tracker. By default, a tracker file in the
  * working directory would take precedence.
  */
-export function ofOwnTracker(...words: string[]): string[] {
-  return ['trackerd', ...words, `--tracker-info=${knownTrackers(process.env)}`];
+export function ownTrackerCommand(...words: string[]): string[] {
+  return ['trackerd', ...words, `--tracker-info=${defaultTrackerInfoPath(process.env)}`];
 }

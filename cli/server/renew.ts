@@ -10,12 +10,12 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { VERSION } from '../client/version.ts';
 import { formatTime } from '../render/units.ts';
 import { defaultGatewayDir, readDocument } from './files.ts';
-import { askSupervisor } from './socket.ts';
-import { RESTART } from './status.ts';
+import { querySupervisor } from './socket.ts';
+import { RESTART_COMMANDS } from './status.ts';
 
 const CHECK_MS = 250;
 /** How long to wait for the result. The gateway itself waits three minutes for a step of an order. */
-const ANSWER_MS_MAX = 300_000;
+const RESPONSE_MS_MAX = 300_000;
 
 /** Renews the gateway's certificate. @returns `valid_until` in Unix ms. @throws MtError */
 export async function renewCertificate(signal: AbortSignal): Promise<{ domain: string; valid_until: number }> {
@@ -28,7 +28,7 @@ export async function renewCertificate(signal: AbortSignal): Promise<{ domain: s
   } catch (cause) {
     throw fileError(cause, `${path} cannot be written`);
   }
-  for (const deadlineMs = performance.now() + ANSWER_MS_MAX; !signal.aborted && performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + RESPONSE_MS_MAX; !signal.aborted && performance.now() < deadlineMs; ) {
     await sleep(CHECK_MS);
     await requireGateway();
     const status = readCertificateStatus(directory);
@@ -42,15 +42,15 @@ export async function renewCertificate(signal: AbortSignal): Promise<{ domain: s
 }
 
 async function requireGateway(): Promise<void> {
-  const status = await askSupervisor();
+  const status = await querySupervisor();
   if (status === null)
     throw new MtError('DAEMON_UNREACHABLE', 'No server is running', 'Start it with: mt server start');
   const { state, version } = status.programs.find(({ name }) => name === 'gateway')!;
   if (state !== 'running') throw new MtError('NEEDS_ATTENTION', 'The gateway does not run', 'See: mt server status');
   if (status.gateway_port === null) {
-    const advice = `With --cert, replace the files, and run: ${RESTART}`;
+    const advice = `With --cert, replace the files, and run: ${RESTART_COMMANDS}`;
     throw new MtError('INVALID_ARGUMENT', 'Only a server with --domain orders its certificate', advice);
   }
   if (version !== VERSION)
-    throw new MtError('NEEDS_ATTENTION', 'The gateway has another version than mt', `First run: ${RESTART}`);
+    throw new MtError('NEEDS_ATTENTION', 'The gateway has another version than mt', `First run: ${RESTART_COMMANDS}`);
 }

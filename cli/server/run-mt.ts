@@ -3,11 +3,11 @@ import { spawn } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { type ErrorWire, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 
 /** Returns the arguments after `process.execPath` that run an `mt` command. */
 export function mtArguments(words: readonly string[]): string[] {
-  return [...(IS_SINGLE ? [] : [realpathSync(process.argv[1]!)]), ...words];
+  return [...(IS_SINGLE_EXECUTABLE ? [] : [realpathSync(process.argv[1]!)]), ...words];
 }
 
 /**
@@ -25,15 +25,15 @@ export function runMt<T>(
       windowsHide: true,
       signal,
     });
-    let said = '';
+    let stdoutText = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      said += text;
+      stdoutText += text;
     });
     child.stdin.on('error', () => {}).end(input);
     // The `close` event follows, and reports the failure.
     child.on('error', () => {});
     child.on('close', (code, killedBy) => {
-      const answer = orNull(() => JSON.parse(said) as T & { error?: ErrorWire });
+      const answer = orNull(() => JSON.parse(stdoutText) as T & { error?: ErrorWire });
       if (signal?.aborted) reject(new MtError('INTERRUPTED', 'Interrupted'));
       else if (answer?.error) reject(MtError.fromWire(answer.error));
       else if (answer) resolve(answer);

@@ -12,28 +12,28 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { errnoOf } from '../../codec/system/base/errno.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../../codec/system/files/open-files.ts';
+import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../codec/system/files/open-files.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { waitForLock } from '../../codec/system/files/process-lock.ts';
-import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../../codec/system/network/pipes.ts';
+import { generatePipe, HAS_PIPES, writePipeFile, readPipeFile } from '../../codec/system/network/pipes.ts';
 import { serverDir } from './files.ts';
 import type { ServerStatus } from './status.ts';
 
 const LOCK_FILE = 'lock.sqlite';
 const SUFFIX = '.sock';
-const ANSWER_MS_MAX = 10_000;
+const RESPONSE_MS_MAX = 10_000;
 /**
  * How often other supervisors are queried again. An earlier release's supervisor withdraws once it has seen this one.
  */
-const ASK_AGAIN_MS = 50;
+const RETRY_MS = 50;
 
-interface Served {
+interface SocketHandlers {
   status(): ServerStatus;
   stop(): void;
 }
 
 /** Makes this process the only supervisor. @returns whether an earlier one was killed. @throws MtError DATA_DIR_LOCKED, DISK_FULL, PERMISSION */
-export async function claimSocket(served: Served): Promise<boolean> {
+export async function claimSocket(served: SocketHandlers): Promise<boolean> {
   const lock = await lockServer();
   const own = `${Math.random().toString(36).slice(2, 10)}${SUFFIX}`;
   const remove = (name: string): void => rmSync(join(serverDir(), name), { force: true });
@@ -49,23 +49,23 @@ export async function claimSocket(served: Served): Promise<boolean> {
   await listen(server, own);
   for (;;) {
     const others = socketNames().filter((name) => name !== own);
-    const answers = await Promise.all(others.map((name) => ask(name)));
-    const running = answers.find(isStatus);
-    if (running) throw alreadyRunning(running);
-    if (answers.every((answer) => answer === 'dead')) {
+    const responses = await Promise.all(others.map((name) => querySocket(name)));
+    const running = responses.find(isStatus);
+    if (running) throw serverRunningError(running);
+    if (responses.every((answer) => answer === 'dead')) {
       hasWon = true;
       others.forEach(remove);
       return others.length > 0;
     }
-    await sleep(ASK_AGAIN_MS);
+    await sleep(RETRY_MS);
   }
 }
 
 /** Takes the supervisor's lock. A holder that reports no status is starting or exiting, so it is waited for. */
 async function lockServer(): Promise<Disposable> {
   const onBusy = async (): Promise<void> => {
-    const running = await askSupervisor();
-    if (running) throw alreadyRunning(running);
+    const running = await querySupervisor();
+    if (running) throw serverRunningError(running);
   };
   try {
     makePrivateDirectory(serverDir());
@@ -75,7 +75,7 @@ async function lockServer(): Promise<Disposable> {
   }
 }
 
-export function alreadyRunning({ pid }: ServerStatus): MtError {
+export function serverRunningError({ pid }: ServerStatus): MtError {
   return new MtError(
     'DATA_DIR_LOCKED',
     `The server is already running (process ${pid})`,
@@ -88,9 +88,9 @@ export function alreadyRunning({ pid }: ServerStatus): MtError {
  * @param request `stop` also stops the supervisor, and waits for its exit.
  * @throws MtError TIMEOUT
  */
-export async function askSupervisor(request?: 'stop'): Promise<ServerStatus | null> {
-  const answers = await Promise.all(socketNames().map((name) => ask(name, request)));
-  return answers.find(isStatus) ?? null;
+export async function querySupervisor(request?: 'stop'): Promise<ServerStatus | null> {
+  const responses = await Promise.all(socketNames().map((name) => querySocket(name, request)));
+  return responses.find(isStatus) ?? null;
 }
 
 function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus {
@@ -98,12 +98,12 @@ function isStatus(answer: ServerStatus | null | 'dead'): answer is ServerStatus 
 }
 
 /** Queries one socket. @returns null if its supervisor is still checking for others, or 'dead' if nothing responds. */
-function ask(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
-  const address = orNull(() => (HAS_PIPES ? readPipe(join(serverDir(), name)).name : addressOf(name)));
+function querySocket(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dead'> {
+  const address = orNull(() => (HAS_PIPES ? readPipeFile(join(serverDir(), name)).name : addressOf(name)));
   if (address === null) return Promise.resolve('dead');
   return new Promise((resolve, reject) => {
-    const socket: Socket = connect({ path: address, timeout: ANSWER_MS_MAX }).setEncoding('utf8');
-    let said = '';
+    const socket: Socket = connect({ path: address, timeout: RESPONSE_MS_MAX }).setEncoding('utf8');
+    let received = '';
     socket.on('timeout', () => {
       reject(
         new MtError(
@@ -118,12 +118,12 @@ function ask(name: string, request?: 'stop'): Promise<ServerStatus | null | 'dea
       if (errnoOf(error) === 'EACCES') reject(fileError(error, `The server's socket in ${serverDir()} cannot be used`));
     });
     socket.on('data', (text: string) => {
-      said += text;
-      if (!said.endsWith('\n')) return;
-      if (request && said !== 'null\n') socket.setTimeout(0).write(request);
+      received += text;
+      if (!received.endsWith('\n')) return;
+      if (request && received !== 'null\n') socket.setTimeout(0).write(request);
       else socket.destroy();
     });
-    socket.on('close', () => resolve(said.endsWith('\n') ? (JSON.parse(said) as ServerStatus | null) : 'dead'));
+    socket.on('close', () => resolve(received.endsWith('\n') ? (JSON.parse(received) as ServerStatus | null) : 'dead'));
   });
 }
 
@@ -131,7 +131,7 @@ async function listen(server: Server, name: string): Promise<void> {
   try {
     const pipe = HAS_PIPES ? generatePipe(name) : null;
     await once(server.listen(pipe?.name ?? addressOf(name)), 'listening');
-    if (pipe) notePipe(join(serverDir(), name), pipe);
+    if (pipe) writePipeFile(join(serverDir(), name), pipe);
   } catch (cause) {
     throw fileError(cause, `The server's socket cannot be made in ${serverDir()}`);
   }
@@ -145,6 +145,6 @@ let directory: string | undefined;
 
 /** Returns a socket's path, through a directory handle where possible, because such a path has at most 107 bytes. */
 function addressOf(name: string): string {
-  directory ??= CAN_HOLD ? rootOf(openSync(serverDir(), AS_PLACE), serverDir()) : serverDir();
+  directory ??= HAS_PROC_FD ? pathThroughFd(openSync(serverDir(), DIRECTORY_HANDLE_FLAGS), serverDir()) : serverDir();
   return join(directory, name);
 }

@@ -9,7 +9,7 @@ import type { Health } from '../../codec/tracker/health.ts';
 export const PROGRAM_NAMES = ['tracker', 'daemon', 'gateway'] as const;
 export type ProgramName = (typeof PROGRAM_NAMES)[number];
 
-export const RESTART = 'mt server stop, then mt server start';
+export const RESTART_COMMANDS = 'mt server stop, then mt server start';
 
 export interface ProgramStatus<Name extends string = ProgramName> {
   readonly name: Name;
@@ -72,7 +72,7 @@ export interface Launched {
 }
 
 /** The result of a start, which the supervisor sends as one line to the waiting `mt server start`. */
-export type Outcome = Launched | { readonly error: ErrorWire };
+export type LaunchOutcome = Launched | { readonly error: ErrorWire };
 
 /**
  * An error as stored in the server's files. Its texts have no length limit, because none is applied when it is written.
@@ -83,6 +83,6 @@ export const storedErrorSchema = v.object({
   suggestion: v.optional(v.string()),
 });
 
-export function sentenceOf({ message, suggestion }: Pick<ErrorWire, 'message' | 'suggestion'>): string {
+export function errorSentenceOf({ message, suggestion }: Pick<ErrorWire, 'message' | 'suggestion'>): string {
   return `${asSentence(message)}${suggestion ? ` ${suggestion}` : ''}`;
 }

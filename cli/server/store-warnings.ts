@@ -10,19 +10,19 @@ import type { Reason } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { ControlClient } from '../client/control-client.ts';
-import { type Ask, folderRoots } from '../client/folders.ts';
+import { folderRoots, type DaemonRpc } from '../client/folders.ts';
 import { socketPath } from '../client/socket-path.ts';
-import { unanswered } from '../client/unanswered.ts';
 import { formatSize, plural } from '../render/units.ts';
 import { logFile, storedOptions } from './files.ts';
-import { RESTART, type ServerStatus, type ServerWarning, type StoreStatus, sentenceOf } from './status.ts';
+import { type ServerStatus, type ServerWarning, type StoreStatus, RESTART_COMMANDS, errorSentenceOf } from './status.ts';
 import { storeSocketOf } from './store.ts';
+import { nullOnFailure } from '../client/unanswered.ts';
 
 /** The timeout for querying a daemon. The server's status must not wait for a tracker or a disk. */
-const ANSWER_MS_MAX = 2_000;
+const RESPONSE_MS_MAX = 2_000;
 const LISTED_MAX = 20;
 
-export interface StoreFacts {
+export interface StoreWarningInput {
   readonly teamGroups: TeamGroups;
   readonly store: Pick<StoreStatus, 'path' | 'state'> | null;
   /** The folders of the member's daemon on this computer. */
@@ -38,15 +38,15 @@ export interface StoreFacts {
  */
 export async function withStoreWarnings(
   { team_groups: teamGroups, ...status }: ServerStatus,
-  { signal, asksStore }: { signal: AbortSignal; asksStore: boolean },
+  { signal, queriesStore }: { signal: AbortSignal; queriesStore: boolean },
 ): Promise<ServerStatus> {
   if (teamGroups === undefined) return status;
   const options = orNull(storedOptions) ?? {};
   const socket = storeSocketOf(options);
   const { store } = status;
   const [folders, shown] = await Promise.all([
-    asking(socketPath(options.socket as string | undefined, process.env), signal, folderRoots),
-    asksStore && store?.state === 'running' ? asking(socket, signal, (ask) => ask('show_store', {})) : undefined,
+    withDaemonRpc(socketPath(options.socket as string | undefined, process.env), signal, folderRoots),
+    queriesStore && store?.state === 'running' ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {})) : undefined,
   ]);
   return {
     ...status,
@@ -56,7 +56,7 @@ export async function withStoreWarnings(
   };
 }
 
-export function storeWarnings(facts: StoreFacts): ServerWarning[] {
+export function storeWarnings(facts: StoreWarningInput): ServerWarning[] {
   const { teamGroups, store, shown } = facts;
   // While the store is logged out, all of its groups wait.
   if (store !== null && store.state !== 'running') return [];
@@ -65,7 +65,7 @@ export function storeWarnings(facts: StoreFacts): ServerWarning[] {
   const twice = store ? received.filter(({ group_id }) => teamGroups.on.includes(group_id)) : [];
   return [
     ...(waiting.length > 0 ? [notStored(aboutWaiting(waiting, store !== null))] : []),
-    ...troublesOf(facts),
+    ...problemWarningsOf(facts),
     ...(shown?.groups ?? []).flatMap((group) => unlistedWarning(group, facts.socket) ?? []),
     ...twice.map(({ group_id, path, mode }) => ({
       code: 'STORED_TWICE',
@@ -79,23 +79,23 @@ export function storeWarnings(facts: StoreFacts): ServerWarning[] {
 }
 
 /** Runs `work` on a temporary connection to a daemon. @returns null if the daemon does not respond. */
-export async function asking<T>(
+export async function withDaemonRpc<T>(
   socket: string,
   signal: AbortSignal,
-  work: (ask: Ask) => Promise<T>,
-  timeoutMs = ANSWER_MS_MAX,
+  work: (rpc: DaemonRpc) => Promise<T>,
+  timeoutMs = RESPONSE_MS_MAX,
 ): Promise<T | null> {
-  const client = await ControlClient.open(socket, { signal, timeoutMs }).catch(unanswered);
+  const client = await ControlClient.open(socket, { signal, timeoutMs }).catch(nullOnFailure);
   if (client === null) return null;
   return await work((method, params, more) => client.call(method, params, { signal, timeoutMs, ...more }))
-    .catch(unanswered)
+    .catch(nullOnFailure)
     .finally(() => client.close());
 }
 
 function aboutWaiting(ids: readonly string[], hasStore: boolean): string {
   const advice = hasStore
     ? `To store ${ids.length === 1 ? 'it' : 'one'}: mt trackerd groups store ${ids.length === 1 ? ids[0] : '<group_id>'}`
-    : `It has no store. To give it one: ${RESTART} --store DIR`;
+    : `It has no store. To give it one: ${RESTART_COMMANDS} --store DIR`;
   return `The server does not store ${namesOf(ids)}, so new off-site copies lack ${ids.length === 1 ? 'its' : 'their'} files. ${advice}`;
 }
 
@@ -118,7 +118,7 @@ function notStored(message: string): ServerWarning {
   return { code: 'NOT_STORED', message };
 }
 
-function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWarning[] {
+function problemWarningsOf({ teamGroups, store, shown, socket }: StoreWarningInput): ServerWarning[] {
   if (shown === undefined || store === null) return [];
   if (shown === null)
     return [notStored(`The store does not answer, so it may lack changes. Its log is ${logFile('store')}`)];
@@ -143,7 +143,7 @@ function troublesOf({ teamGroups, store, shown, socket }: StoreFacts): ServerWar
     ...(full.length > 0
       ? [
           notStored(
-            `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART} --store DIR`,
+            `The store's disk is full, so it lacks files of ${namesOf(full)}. Free some space there, or move it: ${RESTART_COMMANDS} --store DIR`,
           ),
         ]
       : []),
@@ -169,14 +169,14 @@ function problemOf(
   { group_id, folder, error, has_unstorable }: Shown['groups'][number],
   socket: string,
 ): string | null {
-  if (error) return `The store cannot keep ${group_id}. ${sentenceOf(error)}`;
-  const troubles = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
-  const [first] = troubles;
+  if (error) return `The store cannot keep ${group_id}. ${errorSentenceOf(error)}`;
+  const lastingProblems = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
+  const [first] = lastingProblems;
   if (first === undefined && has_unstorable)
     return `The store lacks files of ${group_id} whose paths never sync, such as those in .git. A member must rename or remove them.`;
   if (first === undefined) return null;
   if (first.file === null) return `The store cannot keep ${group_id}. ${first.message}`;
-  return `The store has problems with ${plural(troubles.length, 'file')} of ${group_id}. See them: mt sync ${group_id} --socket ${shellWord(socket)}`;
+  return `The store has problems with ${plural(lastingProblems.length, 'file')} of ${group_id}. See them: mt sync ${group_id} --socket ${shellWord(socket)}`;
 }
 
 function isBehind({ folder }: Shown['groups'][number]): boolean {

@@ -1,17 +1,17 @@
 // Supervises the store, a second daemon that keeps every team group. Its problems are warnings, and stop nothing else.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Questions, type Report, STORE_VARIABLE } from '../../codec/control/supervision.ts';
+import { STORE_VARIABLE, type SupervisorRequests, type ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { knownTrackers, requireSocketPath, stateDir } from '../../codec/system/base/places.ts';
+import { requireSocketPath, stateDir, defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { socketPath } from '../client/socket-path.ts';
 import type { ServerOptions } from './documents.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { Program, type ProgramSpec } from './program.ts';
-import { ofOwnTracker } from './registration.ts';
 import { runMt } from './run-mt.ts';
-import { RESTART, type ServerWarning, type StoreStatus } from './status.ts';
+import { type ServerWarning, type StoreStatus, RESTART_COMMANDS } from './status.ts';
+import { ownTrackerCommand } from './registration.ts';
 
 /** The value of `--store` that turns the store off. */
 export const STORE_OFF = 'off';
@@ -52,7 +52,7 @@ export function storeSocketOf({ socket }: ServerOptions): string {
  */
 export async function retireStore(isConfirmed: boolean): Promise<void> {
   if (!hasDocument('store')) return;
-  await runMt(ofOwnTracker('retire_store', ...(isConfirmed ? ['--yes'] : []))).catch((error: unknown) => {
+  await runMt(ownTrackerCommand('retire_store', ...(isConfirmed ? ['--yes'] : []))).catch((error: unknown) => {
     if (!isMtError(error, 'NEEDS_ATTENTION')) throw error;
     throw new MtError(error.code, `The server was not started. ${error.message}`, error.suggestion);
   });
@@ -80,12 +80,12 @@ export class Store {
     this.#spec = spec;
     this.#program = new Program({
       name: 'store',
-      words: () => ['peerd', knownTrackers(process.env), `--data-dir=${storeDataDir()}`, `--socket=${socket}`],
+      words: () => ['peerd', defaultTrackerInfoPath(process.env), `--data-dir=${storeDataDir()}`, `--socket=${socket}`],
       env: { ...env, [STORE_VARIABLE]: directory },
       isForeground,
       lacksAddress: () => false,
       onReport: (report) => this.#onReport(report),
-      answer: () => this.#makeCode(),
+      respond: () => this.#makeCode(),
     });
   }
 
@@ -120,18 +120,18 @@ export class Store {
     const { directory: path } = this.#spec;
     const isUp = state === 'running';
     const problem = isUp ? this.#problem : (message ?? STARTING);
-    const last_end = this.#program.lastEnd;
+    const last_end = this.#program.lastExitReason;
     return { path, state: isUp && problem ? 'starting' : state, size: null, pid, restarts, message: problem, last_end };
   }
 
   get warnings(): ServerWarning[] {
     const { state, message } = this.status;
     if (state === 'running') return [];
-    const next = state === 'failed' ? `Repair that, and run ${RESTART}` : 'The server keeps trying.';
+    const next = state === 'failed' ? `Repair that, and run ${RESTART_COMMANDS}` : 'The server keeps trying.';
     return [{ code: 'NOT_STORED', message: `The store is not working, so no change is stored. ${message} ${next}` }];
   }
 
-  #onReport({ ready, store_problem, store_refusal }: Report): void {
+  #onReport({ ready, store_problem, store_refusal }: ProgramReport): void {
     if (ready) this.#problem = STARTING;
     if (store_problem === undefined) return;
     this.#problem = store_problem;
@@ -140,9 +140,9 @@ export class Store {
   }
 
   /** Creates the store's login code, which is passed only through pipes. */
-  #makeCode(): Promise<Questions['store_code']> {
+  #makeCode(): Promise<SupervisorRequests['store_code']> {
     const beside = this.#spec.beside();
-    const words = ofOwnTracker('store_code', ...(beside ? [`--beside=${beside}`] : []));
+    const words = ownTrackerCommand('store_code', ...(beside ? [`--beside=${beside}`] : []));
     return runMt(words, { signal: this.#stopping.signal });
   }
 }

@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readCertificateStatus } from '../../codec/control/acme.ts';
-import type { Report } from '../../codec/control/supervision.ts';
+import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { knownTrackers } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { VERSION } from '../client/version.ts';
 import { adoptDaemon } from './adopt-daemon.ts';
@@ -14,18 +14,18 @@ import { seriesOf } from './backup-names.ts';
 import { BackupSchedule, noteAccessChanged } from './backup-schedule.ts';
 import type { Launch, ServerOptions } from './documents.ts';
 import {
-  areStored,
+  matchesStoredOptions,
   defaultGatewayDir,
   programOf,
   readDocument,
-  readIntact,
+  readIntactDocument,
   removeDocument,
   writeDocument,
 } from './files.ts';
 import { GatewayWatch } from './gateway-watch.ts';
 import { HealthReader } from './health.ts';
 import { log, rotateLog } from './log.ts';
-import { explainedFailure, readyText } from './messages.ts';
+import { explainStartFailure, readyText } from './messages.ts';
 import { lacksListenAddress, NETWORK_MS_MAX, ownAddresses, WAITING_FOR_NETWORK, waitsForNetwork } from './network.ts';
 import { OffsiteSchedule } from './offsite-schedule.ts';
 import { Program, type ProgramSpec, STOP_MS_MAX } from './program.ts';
@@ -47,7 +47,7 @@ export class Supervisor {
   readonly #backups: BackupSchedule | null;
   readonly #offsite: OffsiteSchedule;
   /** The newest value of each field that a program has reported. */
-  #reported: Report = {};
+  #reported: ProgramReport = {};
   #stopped: Promise<void> | null = null;
   readonly #last = readDocument('last-start');
   /**
@@ -64,7 +64,7 @@ export class Supervisor {
     const program = (
       name: ProgramName,
       words: ProgramSpec['words'],
-      more?: Pick<ProgramSpec, 'adopt' | 'answer'>,
+      more?: Pick<ProgramSpec, 'adopt' | 'respond'>,
     ): Program =>
       new Program({
         name,
@@ -76,7 +76,7 @@ export class Supervisor {
         ...more,
       });
     this.#options = options;
-    this.#isRepeat = areStored(options);
+    this.#isRepeat = matchesStoredOptions(options);
     this.#watch = new GatewayWatch(this.#isRepeat ? this.#last : null);
     this.#backups = typeof backup === 'string' ? new BackupSchedule({ directory: backup, socket }) : null;
     this.#offsite = new OffsiteSchedule(socket);
@@ -98,10 +98,10 @@ export class Supervisor {
       tracker: program(
         'tracker',
         () => ['trackerd', ...registrationFlags(), ...(listen ? [`--listen=${listen}`] : [])],
-        { answer: () => health.read() },
+        { respond: () => health.read() },
       ),
       daemon: program('daemon', () => ['peerd', `--socket=${socket}`], { adopt: () => adoptDaemon(socket) }),
-      gateway: program('gateway', () => gatewayWords(options)),
+      gateway: program('gateway', () => gatewayArguments(options)),
     };
   }
 
@@ -115,13 +115,13 @@ export class Supervisor {
   async start(wasKilled: boolean): Promise<void> {
     const { tracker } = this.#programs;
     // Throws if the file is damaged: without it, a new cluster would be open to everybody.
-    readIntact('registration-due');
+    readIntactDocument('registration-due');
     await this.#untilNetwork();
     const busyUntilMs = wasKilled ? performance.now() + STOP_MS_MAX : 0;
     // Locked data is not retried: it means that the owner has gone back to a separate tracker.
     const retries = ({ code }: MtError): boolean => this.#isRepeat && code !== 'DATA_DIR_LOCKED';
     await tracker.start({ busyUntilMs, retries }).catch((error: unknown) => {
-      throw explainedFailure(error, 'tracker', readDocument('options') ?? {});
+      throw explainStartFailure(error, 'tracker', readDocument('options') ?? {});
     });
     setInterval(() => [...PROGRAM_NAMES, 'store', 'server'].forEach(rotateLog), LOG_CHECK_MS).unref();
     const others = tracker.ready.then(() => this.#startOthers(busyUntilMs));
@@ -138,7 +138,7 @@ export class Supervisor {
       });
     if (this.#options.store === STORE_OFF) await retireStore(this.#isConfirmed);
     await start(gateway).catch((error: unknown) => {
-      throw explainedFailure(error, 'gateway', readDocument('options') ?? {});
+      throw explainStartFailure(error, 'gateway', readDocument('options') ?? {});
     });
     await start(daemon);
     // A directory that the store refuses must not become a stored option.
@@ -169,17 +169,17 @@ export class Supervisor {
    * Stops all programs. The tracker is last, so that the others can notify it that they go offline.
    * @param isRequested false after a failed start.
    */
-  stop(isAsked: boolean): Promise<void> {
+  stop(isRequested: boolean): Promise<void> {
     const { tracker, daemon, gateway } = this.#programs;
     this.#stopped ??= (async () => {
       await Promise.all([
         this.#backups?.stop(),
         this.#offsite.stop(),
-        gateway.stop(isAsked),
-        daemon.stop(isAsked),
+        gateway.stop(isRequested),
+        daemon.stop(isRequested),
         this.#store?.stop(),
       ]);
-      await tracker.stop(isAsked);
+      await tracker.stop(isRequested);
       abandonRegistration();
     })();
     return this.#stopped;
@@ -232,7 +232,7 @@ export class Supervisor {
     return `The certificate for ${domain} is being requested.`;
   }
 
-  #onReport(report: Report): void {
+  #onReport(report: ProgramReport): void {
     this.#reported = { ...this.#reported, ...report };
     if (report.cluster_id) removeDocument('registration-due');
     if (report.url) {
@@ -253,8 +253,8 @@ export class Supervisor {
   }
 }
 
-function gatewayWords(options: ServerOptions): string[] {
-  const trackers = knownTrackers(process.env);
+function gatewayArguments(options: ServerOptions): string[] {
+  const trackers = defaultTrackerInfoPath(process.env);
   const flags = Object.entries(options)
     .filter(([name]) => programOf(name) === 'gateway')
     .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));

@@ -1,5 +1,5 @@
 // The server as a user unit of systemd, which `--at-login` installs. The unit's command is fixed, so `mt server start` and the supervisor
-// exchange their `Launch` and `Outcome` through files.
+// exchange their `Launch` and `LaunchOutcome` through files.
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
@@ -11,7 +11,7 @@ import { hasAutostart, ownUnitPath } from '../../codec/system/desktop/autostart.
 import { ENTRY_NAME } from './at-login.ts';
 import type { Launch } from './documents.ts';
 import { readDocument, removeDocument, writeDocument } from './files.ts';
-import type { Launched, Outcome } from './status.ts';
+import type { Launched, LaunchOutcome } from './status.ts';
 
 const UNIT = `${ENTRY_NAME}.service`;
 const TOOL_MS_MAX = 30_000;
@@ -78,7 +78,7 @@ function isManaged(): boolean {
 }
 
 /** Waits for the supervisor's outcome. @returns null if the unit has stopped without one. @throws MtError TIMEOUT */
-async function untilOutcome(signal: AbortSignal): Promise<Outcome | null> {
+async function untilOutcome(signal: AbortSignal): Promise<LaunchOutcome | null> {
   for (const deadlineMs = performance.now() + START_MS_MAX; performance.now() < deadlineMs; ) {
     const isActive = systemctl('is-active').isOk;
     const outcome = readDocument('outcome');

@@ -1,6 +1,6 @@
 // Completion for bash. Unlike zsh and fish, bash gives its function the line as typed, with quotes and backslashes, and inserts the reply
 // as it is. It replaces only the text after the last open quote, `:` or `=`.
-import { type Candidates, candidatesFor, type Lists } from '../help/candidates.ts';
+import { type Candidates, candidatesFor, type CompletionSources } from '../help/candidates.ts';
 import { splitLine } from './words.ts';
 
 /**
@@ -8,7 +8,7 @@ import { splitLine } from './words.ts';
  * @param line the line up to the cursor, beginning with `mt`.
  * @param replaced the end of the line, which bash will replace.
  */
-export async function bashReplies(line: string, replaced: string, lists: Lists): Promise<Candidates> {
+export async function bashReplies(line: string, replaced: string, lists: CompletionSources): Promise<Candidates> {
   const { words, open, quote } = splitLine(line);
   const found = await candidatesFor(words.slice(1, open ? -1 : undefined), open?.text ?? '', lists);
   const kept = splitLine(line.slice(0, line.length - replaced.length));

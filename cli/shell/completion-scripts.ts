@@ -3,7 +3,7 @@
 
 import { BaseCommand } from '../common/base-command.ts';
 import { flagsOf } from '../help/candidates.ts';
-import { COMMAND_NAMES, loadAll, summaryOf } from '../help/command-table.ts';
+import { COMMAND_NAMES, loadAllCommands, summaryOf } from '../help/command-table.ts';
 import { visible } from '../input/definitions.ts';
 
 /**
@@ -11,7 +11,7 @@ import { visible } from '../input/definitions.ts';
  * any second word.
  */
 async function flagCases(): Promise<string> {
-  const cases = (await loadAll()).toReversed().map(async ([name]) => {
+  const cases = (await loadAllCommands()).toReversed().map(async ([name]) => {
     const pattern = name.includes(' ') ? `'${name}'` : `'${name} '*`;
     return `      ${pattern}) flags='${(await flagsOf(name)).join(' ')}' ;;`;
   });
@@ -46,9 +46,9 @@ complete -F _mt mt
 }
 
 async function zsh(): Promise<string> {
-  const commands = (await loadAll()).filter(([name]) => COMMAND_NAMES.includes(name));
+  const commands = (await loadAllCommands()).filter(([name]) => COMMAND_NAMES.includes(name));
   const described = commands
-    .map(([name, { description }]) => `    ${single(`${name}:${summaryOf(description)}`)}`)
+    .map(([name, { description }]) => `    ${singleQuoted(`${name}:${summaryOf(description)}`)}`)
     .join('\n');
   return `#compdef mt
 # zsh completion for mt. In ~/.zshrc, after compinit: eval "$(mt completion zsh)"
@@ -100,25 +100,25 @@ async function fish(): Promise<string> {
     'complete -c mt -f',
     "complete -c mt -n 'not __fish_use_subcommand' -a '(__mt_candidates)'",
   ];
-  for (const [name, command] of await loadAll()) {
+  for (const [name, command] of await loadAllCommands()) {
     if (COMMAND_NAMES.includes(name))
-      lines.push(`complete -c mt -n __fish_use_subcommand -a ${name} -d ${single(summaryOf(command.description))}`);
+      lines.push(`complete -c mt -n __fish_use_subcommand -a ${name} -d ${singleQuoted(summaryOf(command.description))}`);
     const own: Record<string, { type: string; description?: string }> = visible(command.flags);
     for (const [flag, { type, description }] of Object.entries(own)) {
       const value = type === 'option' ? ' -r' : '';
-      lines.push(`complete -c mt -n '__mt_is ${name}' -l ${flag}${value} -d ${single(description ?? '')}`);
+      lines.push(`complete -c mt -n '__mt_is ${name}' -l ${flag}${value} -d ${singleQuoted(description ?? '')}`);
     }
   }
   const common: Record<string, { type: string; description?: string }> = BaseCommand.baseFlags;
   for (const [flag, { type, description }] of Object.entries(common)) {
-    lines.push(`complete -c mt -l ${flag}${type === 'option' ? ' -r' : ''} -d ${single(description ?? '')}`);
+    lines.push(`complete -c mt -l ${flag}${type === 'option' ? ' -r' : ''} -d ${singleQuoted(description ?? '')}`);
   }
   return `${lines.join('\n')}\n`;
 }
 
 /** Puts text in single quotes, for any of the three shells. */
-function single(text: string): string {
+function singleQuoted(text: string): string {
   return `'${text.replaceAll("'", '’')}'`;
 }
 
-export const SCRIPTS = { bash, zsh, fish } as const;
+export const COMPLETION_SCRIPTS = { bash, zsh, fish } as const;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { orNull } from '../../codec/or-null.ts';
 import { stateDir } from '../../codec/system/base/places.ts';
 import { commandNamed } from '../help/command-table.ts';
-import { quoted } from '../render/quoted.ts';
+import { quoteForShell } from '../render/quoted.ts';
 
 const LINES_MAX = 1_000;
 const FILE_MODE = 0o600;
@@ -29,7 +29,7 @@ export class History {
   }
 
   add(words: readonly string[]): void {
-    const line = withoutPassword(words).map(quoted).join(' ').replace(/ q$/, " 'q'"); // a bare q would end the line
+    const line = withoutPassword(words).map(quoteForShell).join(' ').replace(/ q$/, " 'q'"); // a bare q would end the line
     if (line === '' || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     try {

@@ -5,27 +5,27 @@ import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
 import { expandHome } from '../../codec/system/base/typed-path.ts';
 import { decodeLines } from '../../codec/text/typed-text.ts';
-import { candidatesFor, type Lists } from '../help/candidates.ts';
+import { candidatesFor, type CompletionSources } from '../help/candidates.ts';
 import { commandNamed } from '../help/command-table.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { quoted } from '../render/quoted.ts';
-import { runWords } from '../run.ts';
+import { quoteForShell } from '../render/quoted.ts';
+import { runCommandLine } from '../run.ts';
 import { fromClassicForm } from './classic-forms.ts';
 import { History } from './history.ts';
 import { localPaths } from './paths.ts';
-import { splitLine, splitWords, unfinished } from './words.ts';
+import { splitLine, splitWords, quotePartialWord } from './words.ts';
 
 const PROMPT = 'mt> ';
-const LEAVE = new Set(['quit', 'exit', 'q']);
+const EXIT_COMMANDS = new Set(['quit', 'exit', 'q']);
 /** The signals that terminate the shell and its running command, after the terminal is restored. */
-const ENDS = ['SIGTERM', 'SIGHUP'] as const;
+const EXIT_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 /** The shell's own flags, such as --socket PATH. Each command inherits them unless it overrides them. */
 type Inherited = readonly (readonly string[])[];
 
 export interface ShellOptions {
-  lists: Lists;
+  lists: CompletionSources;
   inherited: Inherited;
   /** Whether to print the greeting. Off with --quiet. */
   greet: boolean;
@@ -41,13 +41,13 @@ async function runInteractive({ lists, inherited, greet }: ShellOptions): Promis
   if (greet)
     process.stderr.write('Type a command, such as: list_groups. Tab completes it, help lists commands, quit leaves.\n');
   const end = new AbortController();
-  for (const signal of ENDS) process.once(signal, () => end.abort());
+  for (const signal of EXIT_SIGNALS) process.once(signal, () => end.abort());
   while (!end.signal.aborted) {
     const line = await readLine(history, lists, end.signal);
     if (line === null) return 0;
     const words = await wordsOf(line);
     if (words === null || words.length === 0) continue;
-    if (LEAVE.has(words[0]!)) return 0;
+    if (EXIT_COMMANDS.has(words[0]!)) return 0;
     history.add(words);
     await runOne(words, inherited);
   }
@@ -59,18 +59,18 @@ async function runPiped({ inherited }: ShellOptions): Promise<number> {
   let exit = 0;
   const end = new AbortController();
   const onEnd = () => end.abort();
-  for (const signal of ['SIGINT', ...ENDS]) process.on(signal, onEnd);
+  for (const signal of ['SIGINT', ...EXIT_SIGNALS]) process.on(signal, onEnd);
   for await (const line of decodeLines(stdinUntil(end.signal))) {
     if (end.signal.aborted) break;
     const words = await wordsOf(line);
     if (words === null) exit = 2;
     if (words === null || words.length === 0) continue;
-    if (LEAVE.has(words[0]!)) break;
+    if (EXIT_COMMANDS.has(words[0]!)) break;
     exit = await runOne(words, [...inherited, ['--no-input']]);
     // An interrupt stops the remaining commands too.
     if (end.signal.aborted) break;
   }
-  for (const signal of ['SIGINT', ...ENDS]) process.off(signal, onEnd);
+  for (const signal of ['SIGINT', ...EXIT_SIGNALS]) process.off(signal, onEnd);
   return end.signal.aborted ? EXIT_OF.INTERRUPTED : exit;
 }
 
@@ -97,14 +97,14 @@ async function wordsOf(line: string): Promise<readonly string[] | null> {
 async function runOne(words: readonly string[], inherited: Inherited): Promise<number> {
   const interrupt = new AbortController();
   const onInterrupt = () => interrupt.abort();
-  for (const signal of ['SIGINT', ...ENDS]) process.on(signal, onInterrupt);
+  for (const signal of ['SIGINT', ...EXIT_SIGNALS]) process.on(signal, onInterrupt);
   try {
     const [command, ...rest] = words;
     if (command === 'shell') return 0;
     const flags = inherited.filter(([name]) => !hasFlag(rest, name!)).flat();
-    return await runWords(commandNamed(command ?? '') ? [command!, ...flags, ...rest] : words, interrupt.signal);
+    return await runCommandLine(commandNamed(command ?? '') ? [command!, ...flags, ...rest] : words, interrupt.signal);
   } finally {
-    for (const signal of ['SIGINT', ...ENDS]) process.off(signal, onInterrupt);
+    for (const signal of ['SIGINT', ...EXIT_SIGNALS]) process.off(signal, onInterrupt);
   }
 }
 
@@ -114,7 +114,7 @@ function withoutMt(words: readonly string[]): readonly string[] {
 }
 
 /** Reads one line from the terminal. @returns null on Ctrl-D or when `end` aborts, and an empty line on Ctrl-C. */
-function readLine(history: History, lists: Lists, end: AbortSignal): Promise<string | null> {
+function readLine(history: History, lists: CompletionSources, end: AbortSignal): Promise<string | null> {
   return new Promise((resolve) => {
     const terminal: Interface = createInterface({
       input: process.stdin,
@@ -149,7 +149,7 @@ function readLine(history: History, lists: Lists, end: AbortSignal): Promise<str
 }
 
 /** Completes a line for readline. @returns full replacements for the last word, and that word as typed. */
-export async function completeLine(line: string, lists: Lists): Promise<[string[], string]> {
+export async function completeLine(line: string, lists: CompletionSources): Promise<[string[], string]> {
   const { words, open, quote } = splitLine(line);
   const before = withoutMt(open ? words.slice(0, -1) : words);
   const current = open?.text ?? '';
@@ -159,8 +159,8 @@ export async function completeLine(line: string, lists: Lists): Promise<[string[
     : found;
   const typed = open ? line.slice(open.start) : '';
   const [only] = shown;
-  if (shown.length === 1 && !only!.endsWith('/')) return [[`${quoted(only!)} `], typed];
+  if (shown.length === 1 && !only!.endsWith('/')) return [[`${quoteForShell(only!)} `], typed];
   // Several candidates, or a directory: each keeps the open quote unclosed, so that readline can insert their common
   // prefix.
-  return [shown.map((word) => unfinished(word, quote)), typed];
+  return [shown.map((word) => quotePartialWord(word, quote)), typed];
 }

@@ -50,7 +50,7 @@ function isWindowsEscape(pair: string, quote: '"' | "'" | null): boolean {
 /**
  * Quotes the prefix of a word so that `splitLine` reads it back: inside a quote that stays open, or with backslashes.
  */
-export function unfinished(text: string, quote: '"' | "'" | null): string {
+export function quotePartialWord(text: string, quote: '"' | "'" | null): string {
   if (quote === "'") return `'${text.replaceAll("'", ESCAPE === null ? "''" : `'\\''`)}`;
   if (ESCAPE === null) return quote === null && !/[\s"']/.test(text) ? text : `"${text}`;
   if (quote === '"') return `"${text.replaceAll(/["\\]/g, '\\$&')}`;

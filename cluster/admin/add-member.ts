@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { printable, requireId } from '../../codec/ids.ts';
 import { addedRoleSchema } from '../../codec/tracker/people-api.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, withCluster } from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, withCluster } from './connect.ts';
 
 export const ADD_MEMBER_OPTIONS = { ...CLUSTER_OPTIONS, role: { type: 'string' } } as const;
 
@@ -15,7 +15,7 @@ export async function addMember(argv: readonly string[], env: NodeJS.ProcessEnv)
   const { role = 'member' } = values;
   if (!v.is(addedRoleSchema, role)) throw usage(`--role takes reader, member or admin, not "${printable(role)}"`);
   const added = { group_id: requireId('group', group), user_id: requireId('user', user), role };
-  await withCluster(values, env, (cluster) => cluster.call('grant_membership', added, { timeoutMs: ADMIN_MS }));
+  await withCluster(values, env, (cluster) => cluster.call('grant_membership', added, { timeoutMs: ADMIN_TIMEOUT_MS }));
   const sentence = `${user} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group}.`;
   process.stdout.write(`${values.json ? JSON.stringify(added) : sentence}\n`);
 }

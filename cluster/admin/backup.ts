@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { closing } from '../../codec/closing.ts';
 import { serverBackupSchema } from '../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { ownTrackerInfo } from '../../codec/system/base/places.ts';
+import { ownTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
@@ -82,7 +82,7 @@ function keyOf(
   const keyPath =
     flag === undefined && !env.MT_CLUSTER_KEY && last !== null ? last.key_path : clusterKeyPath(flag, env);
   if (last !== null) return { keyPath, fingerprints: last.key_fingerprints };
-  const own = ownTrackerInfo(dataDir);
+  const own = ownTrackerInfoPath(dataDir);
   return { keyPath, fingerprints: existsSync(own) ? readTrackerInfo(own, own).keyFingerprints : [] };
 }
 

@@ -9,7 +9,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { pagesOf } from '../../codec/pages.ts';
-import { knownTrackers, ownTrackerDir, ownTrackerInfo } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
@@ -21,7 +21,7 @@ import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { needsNewerTrackers } from '../state/access/guards.ts';
 
 /** The timeout of an admin call. A membership change may have to wait for another. */
-export const ADMIN_MS = 15_000;
+export const ADMIN_TIMEOUT_MS = 15_000;
 
 /** The options that locate the cluster, shared by these subcommands. */
 export const CLUSTER_OPTIONS = {
@@ -72,20 +72,20 @@ async function withTrackersOf<T>(
   const identity = await makeIdentity(key, ADMIN_NUMBER);
   let refusal: unknown = null;
   // The file of this user's daemons also lists the local tracker at its present address, so its order gives no numbers.
-  const isLocal = infoPath === knownTrackers(env);
+  const isLocal = infoPath === defaultTrackerInfoPath(env);
   for (const [at, address] of (isLocal ? info.addresses.toReversed() : info.addresses).entries()) {
-    let isAsked = false;
+    let isConnected = false;
     try {
       const socket = await dial(address, isLocal ? null : at + 1, identity, key);
       const options = { calls: adminApi, hello: { role: 'admin' }, helloSchema: trackerHelloSchema } as const;
       using connection = closing(new RpcConnection(socket, options));
       await connection.ready;
-      isAsked = true;
+      isConnected = true;
       return await work(connection, infoPath);
     } catch (error) {
       // The cluster's response is final. Try the next tracker only if this one is down, frozen or without a quorum.
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');
-      if (!isNextOne && (isAsked || !isMtError(error, 'TIMEOUT'))) throw error;
+      if (!isNextOne && (isConnected || !isMtError(error, 'TIMEOUT'))) throw error;
       if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
     }
   }
@@ -97,8 +97,8 @@ async function withTrackersOf<T>(
  * Returns the default tracker files: in the working directory, and that of a tracker started here without arguments.
  */
 function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
-  const own = ownTrackerInfo(ownTrackerDir(env));
-  const there = [INFO_DEFAULT, ...(existsSync(own) ? [own, knownTrackers(env)] : [])].filter((path) =>
+  const own = ownTrackerInfoPath(ownTrackerDir(env));
+  const there = [INFO_DEFAULT, ...(existsSync(own) ? [own, defaultTrackerInfoPath(env)] : [])].filter((path) =>
     existsSync(path),
   );
   return there.length > 0 ? there : [INFO_DEFAULT];
@@ -112,17 +112,17 @@ export function requireProtocol8({ version }: AdminConnection, what: string): vo
 /** Returns all accounts. */
 export function listUsers(cluster: AdminConnection) {
   return listAll(async (page) => {
-    const { users, next } = await cluster.call('users', page, { timeoutMs: ADMIN_MS });
+    const { users, next } = await cluster.call('users', page, { timeoutMs: ADMIN_TIMEOUT_MS });
     return { rows: users, next };
   });
 }
 
 /** Fetches every page of a listing, and returns all rows. */
 export async function listAll<T>(
-  ask: (page: { after: string | null; limit: number }) => Promise<{ rows: T[]; next: string | null }>,
+  fetchPage: (page: { after: string | null; limit: number }) => Promise<{ rows: T[]; next: string | null }>,
 ): Promise<T[]> {
   const all: T[] = [];
-  for await (const { rows } of pagesOf((after) => ask({ after, limit: PAGE_ITEMS_MAX }))) all.push(...rows);
+  for await (const { rows } of pagesOf((after) => fetchPage({ after, limit: PAGE_ITEMS_MAX }))) all.push(...rows);
   return all;
 }
 

@@ -5,7 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { DATABASE_FILE } from '../persistence/store.ts';
-import { parseNumber } from '../process/arguments.ts';
+import { parseTrackerNumber } from '../process/arguments.ts';
 import { defaultDataDir } from '../process/paths.ts';
 
 /** The highest tracker number whose default directory is tried. */
@@ -14,7 +14,7 @@ const NUMBERS_TRIED = 16;
 /** Returns the data directory to use. @throws MtError PATH_NOT_FOUND, INVALID_ARGUMENT */
 export function chooseDataDir(option: string | undefined, number: string | undefined, env: NodeJS.ProcessEnv): string {
   if (option !== undefined) return resolveTypedPath(option, env);
-  if (number !== undefined) return defaultDataDir(env, parseNumber(number));
+  if (number !== undefined) return defaultDataDir(env, parseTrackerNumber(number));
   for (let tried = 1; tried <= NUMBERS_TRIED; tried++) {
     const dataDir = defaultDataDir(env, tried);
     if (existsSync(join(dataDir, DATABASE_FILE))) return dataDir;

@@ -1,7 +1,7 @@
 // mt-trackerd display_name: sets the display name of the server, a group or an account. It needs the cluster key.
-import { namingSentence, parseDisplayName, parseNamed } from '../../codec/tracker/typed-names.ts';
+import { namingSentence, parseDisplayName, parseNameSubject } from '../../codec/tracker/typed-names.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 const OWN = {
@@ -17,12 +17,12 @@ export const displayName: Subcommand = {
   summary: 'set the name that people see for the server, a group or an account',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
-    const of = parseNamed(values);
+    const of = parseNameSubject(values);
     if (of === null || positionals.length > 0 || (values.set === undefined) !== (values.remove === true))
       throw usage('Give one of --server, --group GROUP and --user USER, and either --set TEXT or --remove');
     const display_name = values.set === undefined ? null : parseDisplayName(values.set);
     await withCluster(values, env, (cluster) =>
-      cluster.call('assign_display_name', { of, display_name }, { timeoutMs: ADMIN_MS }),
+      cluster.call('assign_display_name', { of, display_name }, { timeoutMs: ADMIN_TIMEOUT_MS }),
     );
     process.stdout.write(`${values.json ? JSON.stringify({ display_name }) : namingSentence(of, display_name)}\n`);
   },

@@ -7,7 +7,7 @@ import { type MemberStanding, rosterOf } from '../node/replication/roster.ts';
 import { KIND_NAME } from '../persistence/checksum.ts';
 import { DamageError } from '../persistence/database.ts';
 import type { EntryRow } from '../persistence/event-log.ts';
-import { type Replayed, replay } from '../persistence/replay.ts';
+import { type ReplayedEntry, replay } from '../persistence/replay.ts';
 import { parseIndex, parseOptions, usage } from '../process/arguments.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { StateEvent } from '../state/log/types.ts';
@@ -54,7 +54,7 @@ export const events: Subcommand = {
   },
 };
 
-function print({ row, applied }: Replayed, nowMs: number, { since, user, group, json }: Filter): void {
+function print({ row, applied }: ReplayedEntry, nowMs: number, { since, user, group, json }: Filter): void {
   if (row.log_index <= since) return;
   const events = applied ? applied.events.map(shown) : membersIn(row);
   const at = applied?.at ?? nowMs; // a membership change has no timestamp, so use the previous one
@@ -65,7 +65,7 @@ function print({ row, applied }: Replayed, nowMs: number, { since, user, group, 
     const { type, ...rest } = fields;
     const line = json
       ? JSON.stringify({ index: row.log_index, n, at, by, type, ...rest })
-      : `${row.log_index}.${n}  ${new Date(at).toISOString()}  ${by ?? '-'}  ${type}  ${inWords(rest)}`;
+      : `${row.log_index}.${n}  ${new Date(at).toISOString()}  ${by ?? '-'}  ${type}  ${formatFields(rest)}`;
     process.stdout.write(`${line}\n`);
   }
 }
@@ -100,7 +100,7 @@ function shown(event: StateEvent): Record<string, unknown> {
   );
 }
 
-function inWords(fields: Record<string, unknown>): string {
+function formatFields(fields: Record<string, unknown>): string {
   return Object.entries(fields)
     .map(([key, value]) => escapeBidi(`${key}=${JSON.stringify(value)}`))
     .join(' ');

@@ -3,8 +3,8 @@
 import { requireId } from '../../codec/ids.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADD_MEMBER_OPTIONS, addMember } from './add-member.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
-import { inColumns } from './in-columns.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
+import { formatColumns } from './in-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 
@@ -16,7 +16,7 @@ export const groups: Subcommand = {
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     const [verb, name, ...more] = positionals;
     const json = values.json === true;
-    const options = { timeoutMs: ADMIN_MS };
+    const options = { timeoutMs: ADMIN_TIMEOUT_MS };
     if (more.length === 0 && verb === 'list' && name === undefined) {
       const rows = await withCluster(values, env, (cluster) =>
         listAll((page) => cluster.call('groups', page, options).then(({ groups: all, next }) => ({ rows: all, next }))),
@@ -30,7 +30,7 @@ export const groups: Subcommand = {
       ]);
       const text = json
         ? JSON.stringify({ groups: rows })
-        : inColumns(['group', 'owner', 'members', 'files', 'stored'], lines);
+        : formatColumns(['group', 'owner', 'members', 'files', 'stored'], lines);
       return void process.stdout.write(`${text}\n`);
     }
     if (more.length > 0 || (verb !== 'remove' && verb !== 'store') || name === undefined) {

@@ -9,7 +9,7 @@ import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { auditDaysSchema } from '../../codec/tracker/audit-rpc.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 /** The most accounts named in the text output. --json names all. */
@@ -57,7 +57,7 @@ export const limits: Subcommand = {
     const now = await withCluster(values, env, async (cluster) => {
       if (second_factor !== null) requireProtocol8(cluster, 'A second factor');
       if (audit_days !== null) requireProtocol8(cluster, 'The audit trail');
-      const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_MS });
+      const inForce = await cluster.call('limits', change, { timeoutMs: ADMIN_TIMEOUT_MS });
       const users = inForce.second_factor && (await listUsers(cluster));
       return { ...inForce, without_app: users?.filter(({ app }) => !app).map(({ user_id }) => user_id) };
     });

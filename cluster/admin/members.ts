@@ -2,15 +2,15 @@
 
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import type { AdminAction } from '../../codec/cluster/admin-api.ts';
-import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
+import type { NumberedTracker } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { warnOnStderr } from '../../codec/text/warning.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
-import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
 import { extendTrackerInfo } from '../process/tracker-info-file.ts';
-import { ADMIN_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
-import { inColumns } from './in-columns.ts';
+import { ADMIN_TIMEOUT_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { formatColumns } from './in-columns.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const members: Subcommand = {
@@ -22,13 +22,13 @@ export const members: Subcommand = {
     if (more.length > 0) throw usage('Too many arguments');
     const json = values.json === true;
     if (verb === 'list' && what === undefined) {
-      const status = await withCluster(values, env, (cluster) => cluster.call('members', {}, { timeoutMs: ADMIN_MS }));
-      process.stdout.write(json ? `${JSON.stringify(status)}\n` : inWords(status));
+      const status = await withCluster(values, env, (cluster) => cluster.call('members', {}, { timeoutMs: ADMIN_TIMEOUT_MS }));
+      process.stdout.write(json ? `${JSON.stringify(status)}\n` : formatStatus(status));
       return;
     }
     const action = parseAction(verb, what);
     const { number } = await withCluster(values, env, async (cluster, infoPath) => {
-      const result = await cluster.call('administer', { action }, { timeoutMs: ADMIN_MS });
+      const result = await cluster.call('administer', { action }, { timeoutMs: ADMIN_TIMEOUT_MS });
       if (action.type === 'add_member') await appendTo(infoPath, cluster, { ...result, ...action.address });
       return result;
     });
@@ -37,8 +37,8 @@ export const members: Subcommand = {
 };
 
 /** Appends the new tracker to the tracker file. It is passed explicitly, since a follower may not list it yet. */
-async function appendTo(infoPath: string, cluster: AdminConnection, added: TrackerAt): Promise<void> {
-  const { trackers } = await cluster.call('members', {}, { timeoutMs: ADMIN_MS });
+async function appendTo(infoPath: string, cluster: AdminConnection, added: NumberedTracker): Promise<void> {
+  const { trackers } = await cluster.call('members', {}, { timeoutMs: ADMIN_TIMEOUT_MS });
   const earlier = trackers.flatMap(({ number, address }) => {
     const parsed = parseAddress(address);
     return parsed && number < added.number ? { number, ...parsed } : [];
@@ -54,7 +54,7 @@ function parseAction(verb: string | undefined, what: string | undefined): AdminA
       throw new MtError('INVALID_ARGUMENT', `"${printable(what)}" is not an address: write ip:port or [v6]:port`);
     return { type: 'add_member', address };
   }
-  if (verb === 'remove' && what !== undefined) return { type: 'remove_member', number: parseNumber(what) };
+  if (verb === 'remove' && what !== undefined) return { type: 'remove_member', number: parseTrackerNumber(what) };
   throw usage('Say what to do: members list, members add IP:PORT, or members remove NUMBER');
 }
 
@@ -67,12 +67,12 @@ function done(action: AdminAction, number: number): string {
   );
 }
 
-function inWords({ trackers, leader }: TrackerStatus): string {
+function formatStatus({ trackers, leader }: TrackerStatus): string {
   const rows = trackers.map(
     ({ number, address, role, applied_index, lag, note }) =>
       [`${number}`, address, role, `${applied_index ?? '-'}`, `${lag ?? '-'}`, note ?? ''] as const,
   );
-  const lines = [inColumns(['tracker', 'address', 'role', 'applied', 'lag', ''], rows)];
+  const lines = [formatColumns(['tracker', 'address', 'role', 'applied', 'lag', ''], rows)];
   if (leader === null) lines.push('There is no leader: fewer than half of the trackers reach each other.');
   return `${lines.join('\n')}\n`;
 }

@@ -10,11 +10,11 @@ import { sha256 } from '../node/base/digest.ts';
 import { randomToken } from '../node/base/tokens.ts';
 import { currentMembers, type RosterEntry, rosterOf } from '../node/replication/roster.ts';
 import { type Archive, membershipOfLog } from '../persistence/archive.ts';
-import { setStateAside } from '../persistence/damaged-files.ts';
+import { quarantineState } from '../persistence/damaged-files.ts';
 import { DamageError } from '../persistence/database.ts';
 import { foundNewCluster, type NewCluster } from '../persistence/recover.ts';
 import { replay, replayLatest } from '../persistence/replay.ts';
-import { parseIndex, parseNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseIndex, parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
 import { lockDataDir } from '../process/data-dir.ts';
 import { defaultDataDir } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
@@ -22,10 +22,10 @@ import type { Membership, NodeInfo } from '../raft/types.ts';
 import type { State } from '../state/model/state.ts';
 import { restoredAccessSteps } from './restored-access.ts';
 import type { Subcommand } from './subcommand.ts';
-import { type Verified, verifyArchive, verifyBackup, verifyManifests, withEitherState } from './verify.ts';
+import { type VerifiedArchive, verifyArchive, verifyBackup, verifyManifests, withEitherState } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
-export interface Found {
+export interface RecoverySummary {
   readonly clusterId: string;
   readonly membership: Membership;
   readonly lastIndex: number;
@@ -61,18 +61,18 @@ export const recover: Subcommand = {
     if (infoFile === undefined || numberText === undefined || more.length > 0) {
       throw usage('A tracker info file and the number of this tracker are needed');
     }
-    const number = parseNumber(numberText);
+    const number = parseTrackerNumber(numberText);
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const dataDir = values['data-dir'] ? resolveTypedPath(values['data-dir'], env) : defaultDataDir(env, number);
     const before = values.before === undefined ? undefined : parseIndex('--before', values.before);
-    const found = await withArchive(dataDir, (archive) => inspect(archive, dataDir, before));
-    const planned = plan(number, info, found);
+    const found = await withArchive(dataDir, (archive) => inspectForRecovery(archive, dataDir, before));
+    const planned = planNewCluster(number, info, found);
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
-      process.stdout.write(inWords(dataDir, number, planned, found));
+      process.stdout.write(formatPlan(dataDir, number, planned, found));
       if (found.warning) process.stdout.write(`${found.warning}\n`);
-      if (!values.yes) await ask();
-      if (found.isRebuilt) setStateAside(dataDir);
+      if (!values.yes) await confirmRecovery();
+      if (found.isRebuilt) quarantineState(dataDir);
       foundNewCluster(dataDir, planned, before === undefined ? undefined : { before, membership: found.membership });
     } finally {
       unlock();
@@ -85,7 +85,7 @@ export const recover: Subcommand = {
   },
 };
 
-export function suspensionLines({ openLinkCount, appPasswordCount }: Found): string[] {
+export function suspensionLines({ openLinkCount, appPasswordCount }: RecoverySummary): string[] {
   const apps = appPasswordCount > 0 ? [`All app passwords end (${appPasswordCount}). Their users make new ones.`] : [];
   if (openLinkCount === 0) return apps;
   return [
@@ -96,7 +96,7 @@ export function suspensionLines({ openLinkCount, appPasswordCount }: Found): str
 }
 
 /** Verifies and summarises the data to recover, since a cluster must not be founded on damaged data. */
-export function inspect(archive: Archive, dataDir: string, before?: number): Found {
+export function inspectForRecovery(archive: Archive, dataDir: string, before?: number): RecoverySummary {
   const { state, isRebuilt, warning = null } = verifyFor(archive, before);
   const lastIndex = before === undefined ? archive.log.lastIndex() : before - 1;
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
@@ -119,7 +119,7 @@ export function inspect(archive: Archive, dataDir: string, before?: number): Fou
   };
 }
 
-function verifyFor(archive: Archive, before: number | undefined): Verified & { readonly warning?: string | null } {
+function verifyFor(archive: Archive, before: number | undefined): VerifiedArchive & { readonly warning?: string | null } {
   if (before !== undefined) return withEitherState(archive, (one) => verifyBefore(one, before));
   return archive.origin === null ? verifyArchive(archive) : verifyBackup(archive);
 }
@@ -147,7 +147,7 @@ function verifyBefore(archive: Archive, before: number): { report: string; state
  * Plans the new cluster. This tracker is the only voter, the others are awaited under their numbers, and removed
  * numbers stay taken.
  */
-export function plan(number: number, info: TrackerInfo, { membership, lastAt }: Found): NewCluster {
+export function planNewCluster(number: number, info: TrackerInfo, { membership, lastAt }: RecoverySummary): NewCluster {
   const incarnation = randomToken();
   const records: Record<string, NodeInfo> = {};
   const known = rosterOf(membership);
@@ -175,7 +175,7 @@ export function plan(number: number, info: TrackerInfo, { membership, lastAt }: 
   };
 }
 
-function inWords(dataDir: string, number: number, { membership }: NewCluster, found: Found): string {
+function formatPlan(dataDir: string, number: number, { membership }: NewCluster, found: RecoverySummary): string {
   const { clusterId, lastIndex, commit, lastAt, counts, droppedCount, isRebuilt } = found;
   const shown = ({ number: n, ...address }: RosterEntry) => `tracker ${n} (${formatAddress(address)})`;
   const others = currentMembers(membership).filter((entry) => entry.number !== number);
@@ -194,7 +194,7 @@ The old data of those must never be started again: it belongs to another cluster
   }`;
 }
 
-async function ask(): Promise<void> {
+async function confirmRecovery(): Promise<void> {
   if (!process.stdin.isTTY) throw usage('recover asks before it changes anything: answer with --yes');
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const answer = await terminal.question('Type "recover" to go on: ');

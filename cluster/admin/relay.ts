@@ -8,8 +8,8 @@ import { badAddress, parseOptions, usage } from '../process/arguments.ts';
 import { openClusterKey } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { Rates } from '../relay/rates.ts';
-import { byNumber, startRelay } from '../relay/start.ts';
+import { RelayRateLimiter } from '../relay/rates.ts';
+import { addressesByNumber, startRelay } from '../relay/start.ts';
 import type { Subcommand } from './subcommand.ts';
 
 const OPTIONS = {
@@ -36,14 +36,14 @@ export const relay: Subcommand = {
       values.announce === undefined ? null : (parseAddress(values.announce) ?? badAddress(values.announce));
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
-    const rates = new Rates({
+    const rates = new RelayRateLimiter({
       all: parseRate('--rate', values.rate ?? '0'),
       perUser: parseRate('--user-rate', values['user-rate'] ?? '0'),
     });
     const log = createLog('info', { relay: true });
     const running = await startRelay({ listen, key, rates, log });
     const stop = new Promise<void>(onStopSignal);
-    const offering = running.offer(byNumber(info.addresses), announce);
+    const offering = running.offer(addressesByNumber(info.addresses), announce);
     process.stdout.write(`relay ready on ${formatAddress(running.address)}\n`);
     await Promise.race([stop, offering]);
     running.close();

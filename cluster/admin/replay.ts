@@ -29,7 +29,7 @@ export const replayCommand: Subcommand = {
     const until = values.until === undefined ? null : parseIndex('--until', values.until);
     const dataDir = chooseDataDir(values['data-dir'], positionals[0], env);
     const shown = await withArchive(dataDir, (archive) => replayed(archive, until));
-    process.stdout.write(values.json ? `${JSON.stringify(shown)}\n` : inWords(shown));
+    process.stdout.write(values.json ? `${JSON.stringify(shown)}\n` : formatDump(shown));
   },
 };
 
@@ -88,7 +88,7 @@ function dumpGroup(state: State, group: Group) {
   };
 }
 
-function inWords({ index, at, anchor, state_hash, sessions, users, groups }: Dump): string {
+function formatDump({ index, at, anchor, state_hash, sessions, users, groups }: Dump): string {
   const files = groups.reduce((sum, group) => sum + group.files.length, 0);
   const lines = [
     `After entry ${index}, ${at > 0 ? new Date(at).toISOString() : 'before the first command'}: ${users.length} users, ${groups.length} groups, ${files} files, ${sessions} sessions`,

@@ -25,7 +25,7 @@ import { hasData, recordStart } from '../process/last-start.ts';
 import { writeOwnInfo } from '../process/own-cluster.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
-import { type Found, inspect, plan, suspensionLines } from './recover.ts';
+import { type RecoverySummary, inspectForRecovery, planNewCluster, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
@@ -65,7 +65,7 @@ export const restore: Subcommand = {
     const isAlone = membersOf(found, saved, info).every((number) => number === args.number);
     const server = values.server === undefined ? undefined : saved.server;
     const retired = server?.computers.filter((fingerprint) => !values.server!.includes(fingerprint)) ?? [];
-    const planned = isAlone ? { ...plan(args.number, info, found), retired } : null;
+    const planned = isAlone ? { ...planNewCluster(args.number, info, found), retired } : null;
 
     const unlock = lockDataDir(args, info.addresses.length);
     try {
@@ -126,7 +126,7 @@ export function requireBackupFile(file: string): void {
   }
 }
 
-async function readBackup(file: string): Promise<{ found: Found; saved: BackupInfo }> {
+async function readBackup(file: string): Promise<{ found: RecoverySummary; saved: BackupInfo }> {
   requireBackupFile(file);
   return withArchive(file, (archive) => {
     // A plain copy of a data directory lacks the votes that were cast after it was made.
@@ -134,7 +134,7 @@ async function readBackup(file: string): Promise<{ found: Found; saved: BackupIn
       const suggestion = 'To found a cluster on a copy of a data directory, use: mt trackerd recover';
       throw new MtError('INVALID_ARGUMENT', `${file} was not written by mt trackerd backup`, suggestion);
     }
-    return { found: inspect(archive, file), saved: readBackupInfo(file) };
+    return { found: inspectForRecovery(archive, file), saved: readBackupInfo(file) };
   }).catch((error: unknown) => {
     throw isMtError(error, 'INTEGRITY') ? new MtError(error.code, error.message, 'Use another backup.') : error;
   });
@@ -144,7 +144,7 @@ async function readBackup(file: string): Promise<{ found: Found; saved: BackupIn
  * Returns the cluster's tracker numbers. For an earlier release's backup of an unchanged cluster, they come from the
  * tracker file.
  */
-function membersOf({ membership }: Found, { founders }: BackupInfo, { addresses }: TrackerInfo): number[] {
+function membersOf({ membership }: RecoverySummary, { founders }: BackupInfo, { addresses }: TrackerInfo): number[] {
   const current = currentMembers(membership).map(({ number }) => number);
   return current.length > 0 ? current : (founders.length > 0 ? founders : addresses).map((_, at) => at + 1);
 }
@@ -152,7 +152,7 @@ function membersOf({ membership }: Found, { founders }: BackupInfo, { addresses 
 /**
  * Builds the tracker file from the backup's membership, for a tracker that runs without arguments and so is number 1.
  */
-function ownInfoOf({ membership }: Found, founders: Address[]): TrackerInfo {
+function ownInfoOf({ membership }: RecoverySummary, founders: Address[]): TrackerInfo {
   const roster = rosterOf(membership).toSorted((a, b) => a.number - b.number);
   const addresses = roster.length > 0 ? roster.map(({ host, port }) => ({ host, port })) : founders;
   const isNumbered = roster.every(({ number }, at) => number === at + 1) && roster[0]?.standing !== 'removed';

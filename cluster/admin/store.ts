@@ -1,7 +1,7 @@
 // mt-trackerd store_code and retire_store: give the server's store a computer, and take it away. Both need the cluster key.
 
 import * as v from 'valibot';
-import { encodeInvitation, generateInvitation, hashSecret } from '../../codec/auth/invitation.ts';
+import { encodeInvitation, generateInvitation, hashInvitationSecret } from '../../codec/auth/invitation.ts';
 import { fingerprintSchema } from '../../codec/ids.ts';
 import { maskBidi } from '../../codec/text/bidi.ts';
 import type { StoreCopies } from '../../codec/tracker/store-api.ts';
@@ -9,7 +9,7 @@ import { parseOptions, usage } from '../process/arguments.ts';
 import { fingerprintsOfPem, readKeyFile } from '../process/cluster-key.ts';
 import { clusterKeyPath } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const storeCode: Subcommand = {
@@ -24,9 +24,9 @@ export const storeCode: Subcommand = {
         "--beside takes the fingerprint of a member's daemon on the store's computer, as in mt status --json",
       );
     const invitation = generateInvitation();
-    const params = { invitation_id: invitation.id, secret_hash: hashSecret(invitation), ...(beside && { beside }) };
+    const params = { invitation_id: invitation.id, secret_hash: hashInvitationSecret(invitation), ...(beside && { beside }) };
     const made = await withCluster(values, env, async (cluster, infoPath) => {
-      const { user_id } = await cluster.call('store_code', params, { timeoutMs: ADMIN_MS });
+      const { user_id } = await cluster.call('store_code', params, { timeoutMs: ADMIN_TIMEOUT_MS });
       const [fingerprint] = fingerprintsOfPem(readKeyFile(clusterKeyPath(values['cluster-key'], env))!);
       const trackers = readTrackerInfo(infoPath, infoPath).addresses;
       return { user_id, code: encodeInvitation({ ...invitation, trackers, fingerprint: fingerprint! }) };
@@ -46,7 +46,7 @@ export const retireStore: Subcommand = {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, yes: { type: 'boolean' } });
     if (positionals.length > 0) throw usage('retire_store takes no argument');
     const copies = await withCluster(values, env, (cluster) =>
-      cluster.call('retire_store', { force: values.yes === true }, { timeoutMs: ADMIN_MS }),
+      cluster.call('retire_store', { force: values.yes === true }, { timeoutMs: ADMIN_TIMEOUT_MS }),
     );
     const text = `The store has no computer now. The files on its disk stay.${storeCopiesText(copies)}`;
     process.stdout.write(`${values.json ? JSON.stringify(copies) : text}\n`);

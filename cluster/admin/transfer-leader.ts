@@ -1,6 +1,6 @@
 // mt-trackerd transfer-leader: lets another tracker lead, for example before maintenance.
-import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
+import { parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
+import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const transferLeader: Subcommand = {
@@ -9,9 +9,9 @@ export const transferLeader: Subcommand = {
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, CLUSTER_OPTIONS);
     if (positionals.length > 1) throw usage('Too many arguments');
-    const number = positionals[0] === undefined ? null : parseNumber(positionals[0]);
+    const number = positionals[0] === undefined ? null : parseTrackerNumber(positionals[0]);
     const result = await withCluster(values, env, (cluster) =>
-      cluster.call('administer', { action: { type: 'transfer_leader', number } }, { timeoutMs: ADMIN_MS }),
+      cluster.call('administer', { action: { type: 'transfer_leader', number } }, { timeoutMs: ADMIN_TIMEOUT_MS }),
     );
     process.stdout.write(values.json ? `${JSON.stringify(result)}\n` : `Tracker ${result.number} leads now.\n`);
   },

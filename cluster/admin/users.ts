@@ -3,17 +3,17 @@
 
 import { buffer } from 'node:stream/consumers';
 import { generatePassword } from '../../codec/auth/generated-password.ts';
-import type { AdminApi, IssuedCode } from '../../codec/cluster/admin-api.ts';
+import type { AdminApi, IssuedLoginCode } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
-import { appStaysLine, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
+import { removalLines, suspensionLines, authenticatorReminder } from '../../codec/tracker/departure-text.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
-import { inColumns } from './in-columns.ts';
+import { CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster, ADMIN_TIMEOUT_MS } from './connect.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
+import { formatColumns } from './in-columns.ts';
 
 const OWN = {
   'password-stdin': { type: 'boolean' },
@@ -36,9 +36,9 @@ interface Request {
 }
 
 /** A verb's output: its JSON fields besides `user_id`, and its text lines. */
-type Answer = readonly [json: object, lines: readonly string[]];
+type VerbOutput = readonly [json: object, lines: readonly string[]];
 
-const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
+const VERBS: Readonly<Record<string, (request: Request) => Promise<VerbOutput>>> = {
   add: (request) => setPassword(request, 'add_user'),
   reset_password: (request) => setPassword(request, 'reset_password'),
 
@@ -83,11 +83,11 @@ const VERBS: Readonly<Record<string, (request: Request) => Promise<Answer>>> = {
       ...(flags.successor !== undefined && { successor: requireId('user', flags.successor) }),
       ...(flags['dry-run'] && { dry_run: true as const }),
     };
-    const answer = await call('remove_user', { user_id, ...more }, Object.keys(more).length > 0);
-    const lines = removalLines(user_id, answer);
-    if (more.dry_run) return [answer, [`If ${user_id} is removed:`, ...lines]];
+    const result = await call('remove_user', { user_id, ...more }, Object.keys(more).length > 0);
+    const lines = removalLines(user_id, result);
+    if (more.dry_run) return [result, [`If ${user_id} is removed:`, ...lines]];
     const done = `Removed ${user_id}. Sessions, shares, memberships and invitations have ended.`;
-    return [answer, [done + storeCopiesText(answer), ...lines]];
+    return [result, [done + storeCopiesText(result), ...lines]];
   },
 };
 
@@ -102,14 +102,14 @@ export const users: Subcommand = {
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     const [verb = '', name, ...more] = positionals;
-    const say = (answer: object, text: string) =>
-      void process.stdout.write(`${values.json ? JSON.stringify(answer) : text}\n`);
+    const print = (result: object, text: string) =>
+      void process.stdout.write(`${values.json ? JSON.stringify(result) : text}\n`);
     for (const [flag, itsVerb] of Object.entries(VERB_OF_FLAG)) {
       if (flag in values && verb !== itsVerb) throw usage(`--${flag} is only for: users ${itsVerb}`);
     }
     if (verb === 'list' && name === undefined) {
       const rows = await withCluster(values, env, listUsers);
-      return say({ users: rows }, inColumns(HEAD, rows.map(inWords)));
+      return print({ users: rows }, formatColumns(HEAD, rows.map(formatUserRow)));
     }
     if (verb !== '' && verb !== 'list' && !Object.hasOwn(VERBS, verb)) throw unknownVerb(verb);
     if (more.length > 0 || name === undefined || !Object.hasOwn(VERBS, verb))
@@ -118,10 +118,10 @@ export const users: Subcommand = {
     const call: Request['call'] = (method, params, isNew) =>
       withCluster(values, env, (cluster) => {
         if (isNew) requireProtocol8(cluster, `users ${verb}`);
-        return cluster.call(method, params, { timeoutMs: ADMIN_MS });
+        return cluster.call(method, params, { timeoutMs: ADMIN_TIMEOUT_MS });
       });
     const [json, lines] = await VERBS[verb]!({ user_id, flags: values, call });
-    say({ user_id, ...json }, lines.join('\n'));
+    print({ user_id, ...json }, lines.join('\n'));
   },
 };
 
@@ -132,18 +132,18 @@ function unknownVerb(word: string): MtError {
   return new MtError('USAGE', `users has no action "${printable(word)}"`, `Choose one of: ${choice}`);
 }
 
-async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<Answer> {
+async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<VerbOutput> {
   const is_drawn = flags['password-stdin'] !== true;
   const password = is_drawn ? generatePassword() : requirePassword(decodePassword(await buffer(process.stdin)));
-  const answer: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });
-  const { login_code, ...ended } = answer;
+  const result: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });
+  const { login_code, ...ended } = result;
   const state =
     method === 'add_user' ? 'has an account now, and logs in' : 'is logged out everywhere, and logs in again';
   const next = `${user_id} ${state} ${howToLogIn(user_id, login_code)}`;
   const lines = [
     is_drawn ? `New password of ${user_id}: ${password}\n${next}` : `The password of ${user_id} is set. ${next}`,
     ...(method === 'reset_password' && !login_code
-      ? [appStaysLine(`mt trackerd users reset_second_factor ${user_id}`)]
+      ? [authenticatorReminder(`mt trackerd users reset_second_factor ${user_id}`)]
       : []),
     ...(ended.ended_invitations ? [`Invitations that have ended: ${ended.ended_invitations}.`] : []),
     ...(ended.suspended_links
@@ -153,7 +153,7 @@ async function setPassword({ user_id, flags, call }: Request, method: 'add_user'
   return [{ ...(is_drawn && { password }), ...ended, login_code: login_code?.code }, lines];
 }
 
-function howToLogIn(userId: string, issued: IssuedCode | undefined): string {
+function howToLogIn(userId: string, issued: IssuedLoginCode | undefined): string {
   if (issued === undefined) return `with: mt login ${userId}`;
   const inBrowser = issued.url === null ? '' : `\nOr in a browser:\n  ${issued.url}`;
   return `with the password and this login code, which works once, for a day:\n  mt join ${issued.code}${inBrowser}`;
@@ -161,7 +161,7 @@ function howToLogIn(userId: string, issued: IssuedCode | undefined): string {
 
 const HEAD = ['user', 'groups', 'files', 'metadata', 'last seen'];
 
-function inWords(row: {
+function formatUserRow(row: {
   user_id: string;
   groups: number;
   files: number;

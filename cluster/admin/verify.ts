@@ -67,7 +67,7 @@ function requireHead(archive: Archive, { index, hash }: Head): string {
   );
 }
 
-export interface Verified {
+export interface VerifiedArchive {
   readonly report: string;
   /** The state at the commit index, valid until the archive is closed. */
   readonly state: State;
@@ -80,7 +80,7 @@ export interface Verified {
  * @throws DamageError
  * @throws StateDamageError if the log cannot replace a damaged state.
  */
-export function verifyArchive(archive: Archive): Verified {
+export function verifyArchive(archive: Archive): VerifiedArchive {
   return withEitherState(archive, verifyAll);
 }
 
@@ -89,7 +89,7 @@ export function verifyArchive(archive: Archive): Verified {
  * grow with the log's age. A restore starts from that state.
  * @throws as `verifyArchive`.
  */
-export function verifyFromState(archive: Archive): Verified {
+export function verifyFromState(archive: Archive): VerifiedArchive {
   return withEitherState(archive, (one) => {
     const latest = latestStateOf(one);
     verifyHistory(one, latest.state.index);
@@ -105,7 +105,7 @@ export function verifyFromState(archive: Archive): Verified {
  * is only a warning, since the stored state is what the cluster served.
  * @throws as `verifyFromState`.
  */
-export function verifyBackup(archive: Archive): Verified & { readonly warning: string | null } {
+export function verifyBackup(archive: Archive): VerifiedArchive & { readonly warning: string | null } {
   try {
     return { ...verifyArchive(archive), warning: null };
   } catch (error) {
@@ -115,7 +115,7 @@ export function verifyBackup(archive: Archive): Verified & { readonly warning: s
 }
 
 /** Runs `check` with the state file, and if that is damaged, on the log alone. */
-export function withEitherState(archive: Archive, check: (archive: Archive) => Omit<Verified, 'isRebuilt'>): Verified {
+export function withEitherState(archive: Archive, check: (archive: Archive) => Omit<VerifiedArchive, 'isRebuilt'>): VerifiedArchive {
   try {
     if (archive.statePath !== null) scrubFile(archive.statePath, archive.stateSavedAt);
     return { ...check(archive), isRebuilt: false };
@@ -127,7 +127,7 @@ export function withEitherState(archive: Archive, check: (archive: Archive) => O
   }
 }
 
-function verifyAll(archive: Archive): Omit<Verified, 'isRebuilt'> {
+function verifyAll(archive: Archive): Omit<VerifiedArchive, 'isRebuilt'> {
   const hashOf = (state: State): string => Buffer.from(stateHash(state, sha256)).toString('hex');
   const latest = latestStateOf(archive);
   const { state } = latest;

@@ -38,7 +38,7 @@ export class AdminServer {
         ...adminHandlers(() => this.#member().context),
         offer_relay: ({ host, port, tracker }) => {
           const { relays, medianClock } = this.#member();
-          relays.offered(
+          relays.register(
             { address: { host: host ?? remote, port }, ...(tracker !== undefined && { tracker }) },
             performance.now(),
           );

@@ -1,12 +1,12 @@
 // Serves the calls of other trackers (codec/cluster/tracker-channel.ts). They hold the cluster key, so they are
 // trusted, but trackers of other clusters and those that are not members yet are refused.
 
-import type { ChannelApi, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
+import type { ChannelApi, NumberedTracker } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import { RULES_VERSION } from '../../codec/versions.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import type { Store } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/store.ts';
 import type { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { Member } from './member.ts';
 import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.ts';
@@ -20,10 +20,10 @@ export interface ChannelServerContext {
   readonly member: () => Member | null;
   readonly standby: () => Standby | null;
   /** Returns the tracker's database, which is only certain to exist once the tracker belongs to a cluster. */
-  readonly store: () => Store;
+  readonly database: () => TrackerDatabase;
   readonly join: (clusterId: string) => void;
   /** Sets the trackers to connect to until the log has the membership. */
-  readonly meet: (members: readonly TrackerAt[]) => void;
+  readonly setMembers: (members: readonly NumberedTracker[]) => void;
   readonly onRemoved: () => void;
   /** Returns a status note on anything unusual about this tracker, or null. */
   readonly note: () => string | null;
@@ -69,7 +69,7 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
     join: ({ cluster_id, members }) => {
       if (context.own().cluster_id === null) context.join(cluster_id);
       else if (context.own().cluster_id !== cluster_id) requireForming();
-      context.meet(members);
+      context.setMembers(members);
       return {};
     },
     removed: ({ cluster_id }) => {
@@ -96,25 +96,25 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
     },
     last_change: () => {
       requireLog();
-      return { index: context.store().lastChangeIndex };
+      return { index: context.database().lastChangeIndex };
     },
     lend_state: () => requireMember().lender.lend(from.incarnation),
     read_state: ({ index, offset }) => ({ data: requireMember().lender.read(from.incarnation, index, offset) }),
     snapshot_begin: (header) => {
-      requireLog().receiver.beginReleased(header);
+      requireLog().receiver.beginLegacy(header);
       return {};
     },
     snapshot_chunk: ({ index, position, data }) =>
       requireLog()
-        .receiver.releasedChunk(index, position, data)
+        .receiver.legacyChunk(index, position, data)
         .then(() => ({})),
     snapshot_end: async ({ index, term }) => {
-      offer(await requireLog().receiver.endReleased(index, from.incarnation), term);
+      offer(await requireLog().receiver.endLegacy(index, from.incarnation), term);
       return {};
     },
     get_manifest: ({ hash }) => {
       requireLog();
-      return { manifest: context.store().manifests.get(hash) };
+      return { manifest: context.database().manifests.get(hash) };
     },
     state_hash_at: ({ index }) => ({ hash: requireMember().stateCheck.hashAt(index) }),
     majority_hash: ({ index, hash }) => {
@@ -123,11 +123,11 @@ export function makeChannelHandlers(from: TrackerHello, context: ChannelServerCo
     },
     get_history: ({ from, to }) => {
       requireLog();
-      return { rows: context.store().history.read({ from, to }) };
+      return { rows: context.database().history.read({ from, to }) };
     },
     get_attachments: ({ indexes }) => {
       requireLog();
-      return { attachments: context.store().history.attachments(indexes) };
+      return { attachments: context.database().history.attachments(indexes) };
     },
   };
 }
@@ -139,12 +139,12 @@ function presenceHandlers(
 ): Pick<Handlers<ChannelApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
   return {
     report_leases: ({ sessions, downloads, shortfalls, pace = 1 }) => {
-      requireMember().leases.reported(sessions, { progress: downloads, shortfalls, pace }, performance.now());
+      requireMember().leases.recordReport(sessions, { progress: downloads, shortfalls, pace }, performance.now());
       return {};
     },
     pass_call: ({ to, call }) => ({ heard: requireMember().calls.deliver(to, call, from.number) }),
     report_reach: ({ reaches }) => {
-      requireMember().reaches.reported(reaches, performance.now());
+      requireMember().reaches.recordReport(reaches, performance.now());
       return {};
     },
   };

@@ -11,7 +11,7 @@ import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import type { StateFile } from '../persistence/state-file.ts';
-import type { Store } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/store.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
 import type { Payloads } from '../state/log/payloads.ts';
@@ -21,7 +21,7 @@ import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
 import { COMMAND_MS_DEFAULT, type RaftSnapshotSettings } from './base/settings.ts';
 import { Checkpointer } from './maintenance/checkpointer.ts';
 import { HistoryKeeper } from './maintenance/history-keeper.ts';
-import { Images } from './maintenance/images.ts';
+import { StateImages } from './maintenance/images.ts';
 import { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import { RaftSnapshotSender } from './maintenance/raft-snapshot-sender.ts';
 import { Scrubber } from './maintenance/scrubber.ts';
@@ -33,15 +33,15 @@ import { LogClock } from './membership/log-clock.ts';
 import { MedianClock } from './membership/median-clock.ts';
 import { Reconciler } from './membership/reconciler.ts';
 import { Upgrade } from './membership/upgrade.ts';
-import { Calls } from './presence/calls.ts';
+import { CallForwarder } from './presence/calls.ts';
 import { type DownloadProgress, Leases } from './presence/leases.ts';
-import { Reaches } from './presence/reaches.ts';
+import { ReachabilityCache } from './presence/reaches.ts';
 import { Relays } from './presence/relays.ts';
 import { RaftEngine } from './replication/raft-engine.ts';
 import { currentMembers } from './replication/roster.ts';
 import { AddressBudgets } from './server/address-budgets.ts';
 import type { ServerContext } from './server/context.ts';
-import { KeptGroups } from './server/kept-groups.ts';
+import { KeeperNotifier } from './server/kept-groups.ts';
 import { Passwords } from './server/passwords.ts';
 import { PeerReports } from './server/peer-reports.ts';
 import { WatchHub } from './server/watch-hub.ts';
@@ -56,7 +56,7 @@ const REPORT_MS = LEASE_REPORT_MS;
 
 export interface MemberOptions {
   readonly number: number;
-  readonly store: Store;
+  readonly database: TrackerDatabase;
   readonly stateFile: StateFile;
   readonly channels: Channels;
   readonly key: ClusterKey;
@@ -83,8 +83,8 @@ export class Member {
   readonly administrator: Administrator;
   readonly context: ServerContext;
   readonly leases: Leases;
-  readonly reaches: Reaches;
-  readonly calls: Calls;
+  readonly reaches: ReachabilityCache;
+  readonly calls: CallForwarder;
   readonly relays = new Relays();
   readonly medianClock: MedianClock;
   readonly receiver: RaftSnapshotReceiver;
@@ -107,12 +107,12 @@ export class Member {
   #committedMembership: Membership | null = null;
 
   constructor(options: MemberOptions) {
-    const { store, stateFile, channels, log, key, number, onFatal } = options;
+    const { database, stateFile, channels, log, key, number, onFatal } = options;
     this.#options = options;
     this.#eager = options.isFirst;
     this.#startedWith = { index: stateFile.state.index, at: stateFile.state.now };
     this.engine = new RaftEngine({
-      store,
+      database,
       stateFile,
       channels,
       log,
@@ -134,24 +134,24 @@ export class Member {
       this.context.watches.availabilityChanged(group, file, daemon);
       this.context.treeWatches.notify(group, true);
     });
-    this.reaches = new Reaches((session) => {
+    this.reaches = new ReachabilityCache((session) => {
       const daemon = this.engine.state.sessions.get(session)?.daemon;
       if (!daemon) return;
       this.context.watches.reachChanged(daemon);
       this.context.treeWatches.reachChanged(daemon.user.id);
     });
-    this.calls = new Calls(channels);
+    this.calls = new CallForwarder(channels);
     this.administrator = new Administrator(this.engine, channels);
     const { driver } = this.engine;
     this.#scrubber = new Scrubber(driver, log);
-    this.receiver = new RaftSnapshotReceiver(store, channels, log, driver);
-    const images = new Images(driver);
+    this.receiver = new RaftSnapshotReceiver(database, channels, log, driver);
+    const images = new StateImages(driver);
     this.lender = new StateLender(images);
-    this.#sender = new RaftSnapshotSender(store, channels, log, driver, images, () => this.#scrubber.start());
-    this.#checkpointer = new Checkpointer(store, driver, log, options.snapshots, options.retainEvents, () =>
+    this.#sender = new RaftSnapshotSender(database, channels, log, driver, images, () => this.#scrubber.start());
+    this.#checkpointer = new Checkpointer(database, driver, log, options.snapshots, options.retainEvents, () =>
       this.#sender.neededAfter(),
     );
-    const { cluster_id, founding } = store.identity;
+    const { cluster_id, founding } = database.identity;
     this.#reconciler = new Reconciler({
       engine: this.engine,
       channels,
@@ -168,7 +168,7 @@ export class Member {
       leases: this.leases,
       reaches: this.reaches,
       calls: this.calls,
-      keptGroups: new KeptGroups(this.engine, () => this.engine.state),
+      keptGroups: new KeeperNotifier(this.engine, () => this.engine.state),
       relays: this.relays,
       server: options.server,
       passwords: new Passwords(),
@@ -188,7 +188,7 @@ export class Member {
         this.context.watches.membersChanged();
     });
     this.#upgrade = new Upgrade(this.engine, channels, log);
-    this.#history = new HistoryKeeper(store, channels, log, options.retainEvents);
+    this.#history = new HistoryKeeper(database, channels, log, options.retainEvents);
     this.stateCheck = new StateCheck({ engine: this.engine, channels, log, onDiverged: onFatal });
     this.engine.watch((applied) => {
       if (!applied) this.#history.onSnapshotInstalled();
@@ -204,9 +204,9 @@ export class Member {
   }
 
   /** Transfers leadership and saves the state before a planned stop. */
-  async sayGoodbye(): Promise<void> {
+  async prepareToStop(): Promise<void> {
     await this.engine.handOver(HAND_OVER_MS);
-    this.#options.store.storeCommit();
+    this.#options.database.storeCommit();
     if (!this.engine.driver.isDiskFull) this.engine.driver.saveState();
   }
 
@@ -222,11 +222,11 @@ export class Member {
 
   /** Whether a full disk keeps this tracker behind the others. Its daemons should then use those. */
   get isStale(): boolean {
-    return this.engine.isStale || this.receiver.hasNoRoom;
+    return this.engine.isStale || this.receiver.isOutOfSpace;
   }
 
   onChannelUp(node: NodeId): void {
-    this.#sender.forget(node);
+    this.#sender.resetBackoff(node);
     this.engine.onChannelUp();
     void this.#measure(node);
     void this.#reconciler.poll();
@@ -266,7 +266,7 @@ export class Member {
 
   #onRoleChange({ role }: RoleChange): void {
     if (role !== 'leader') return this.#sender.stop();
-    this.leases.startAfresh(performance.now());
+    this.leases.restartAll(performance.now());
     void this.#upgrade.poll();
   }
 

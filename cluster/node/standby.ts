@@ -14,17 +14,17 @@ import { ApplyError, applyErrorOf } from '../persistence/apply-entry.ts';
 import { isDamage } from '../persistence/database.ts';
 import { completeState, NoStateError, rebuildState, verifyLog } from '../persistence/load-state.ts';
 import { removeStateFile, StateFile } from '../persistence/state-file.ts';
-import type { Store } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/store.ts';
 import type { Message } from '../raft/messages.ts';
 import type { Membership, Output } from '../raft/types.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { sha256 } from './base/digest.ts';
 import { APPLY_MS_MAX, RAFT_SETTINGS, SNAPSHOT_CALL_MS } from './base/settings.ts';
-import { inOrder, windowsOf } from './maintenance/images.ts';
+import { settleInOrder, windowsOf } from './maintenance/images.ts';
 import { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { StatusRow } from './membership/cluster-status.ts';
 import { Driver, type DriverHost } from './replication/driver.ts';
-import { currentMembers, type RosterEntry, trackersInWords } from './replication/roster.ts';
+import { currentMembers, type RosterEntry, formatTrackers } from './replication/roster.ts';
 import type { ChannelConnection } from './transport/channel.ts';
 import type { Channels } from './transport/channels.ts';
 
@@ -34,7 +34,7 @@ import type { Channels } from './transport/channels.ts';
 const PAUSE_MS_MIN = 200;
 const PAUSE_MS_MAX = 5_000;
 /** How long the process requests a state after a bug in `apply`, before it exits. The next start tries again. */
-const ASKING_MS_MAX = 5_000;
+const STATE_REQUEST_MS_MAX = 5_000;
 /**
  * How long to wait for this log to reach the lender's position. An up-to-date lender is ahead only by the entries in
  * flight.
@@ -53,7 +53,7 @@ export type StateLoss =
   | { readonly cause: 'bug'; readonly error: Error };
 
 export interface StandbyOptions {
-  readonly store: Store;
+  readonly database: TrackerDatabase;
   readonly channels: Channels;
   readonly log: Logger;
   readonly loss: StateLoss;
@@ -77,12 +77,12 @@ export class Standby implements DriverHost {
 
   /** Verifies the log. @throws DamageError */
   constructor(options: StandbyOptions) {
-    const { store, channels, log } = options;
+    const { database, channels, log } = options;
     this.#options = options;
-    verifyLog(store);
-    const { incarnation: id, boot } = store.identity;
-    this.driver = new Driver(store, null, { ...RAFT_SETTINGS, id, boot, seed: randomInt(2 ** 32) }, this);
-    this.receiver = new RaftSnapshotReceiver(store, channels, log, this.driver);
+    verifyLog(database);
+    const { incarnation: id, boot } = database.identity;
+    this.driver = new Driver(database, null, { ...RAFT_SETTINGS, id, boot, seed: randomInt(2 ** 32) }, this);
+    this.receiver = new RaftSnapshotReceiver(database, channels, log, this.driver);
   }
 
   start(): void {
@@ -104,7 +104,7 @@ export class Standby implements DriverHost {
     const role = membership.voters.includes(id) ? 'follower' : 'learner';
     const indexes = { term, last_index: lastIndex, commit_index: commitIndex, applied_index: 0 };
     return {
-      number: this.#options.store.identity.number,
+      number: this.#options.database.identity.number,
       address: '',
       role,
       ...indexes,
@@ -115,18 +115,18 @@ export class Standby implements DriverHost {
   async #repair(): Promise<void> {
     await nextTurn(); // the tracker has started by then
     if (this.#isStopped) return;
-    const { loss: found, store, log } = this.#options;
+    const { loss: found, database, log } = this.#options;
     const loss = found.cause === 'damage' ? await this.#rebuild(found.error) : found;
     if (loss === null) return this.#end('the state was rebuilt from the log');
     const { cause, error } = loss;
-    const deadlineMs = performance.now() + ASKING_MS_MAX;
+    const deadlineMs = performance.now() + STATE_REQUEST_MS_MAX;
     for (let pauseMs = PAUSE_MS_MIN; !this.#isStopped; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
       const others = this.#others();
       if (others.length === 0 && this.driver.status().membership.voters.length > 0) {
-        throw cause === 'bug' ? error : beyondRepair(store.dataDir, error);
+        throw cause === 'bug' ? error : beyondRepair(database.dataDir, error);
       }
       const advice = 'If none can give one: mt trackerd recover, on a tracker whose data verifies, or on a backup';
-      this.#say(`waits for a copy of the state from ${trackersInWords(others)}. ${advice} (${error.message})`);
+      this.#setNote(`waits for a copy of the state from ${formatTrackers(others)}. ${advice} (${error.message})`);
       for (const { number, rpc } of this.#options.channels.all) {
         if (!rpc || this.receiver.isBusy) continue;
         try {
@@ -147,19 +147,19 @@ export class Standby implements DriverHost {
 
   /** Rebuilds the state from the log. Returns null on success, or the reason why that is impossible. */
   async #rebuild(damage: Error): Promise<StateLoss | null> {
-    const { store } = this.#options;
-    this.#say(`rebuilds its state from its log (${damage.message})`);
+    const { database } = this.#options;
+    this.#setNote(`rebuilds its state from its log (${damage.message})`);
     while (!this.#isStopped) {
       try {
-        await this.#run(rebuildState(store, sha256));
+        await this.#run(rebuildState(database, sha256));
         return null;
       } catch (error) {
         if (this.#isStopped) throw error;
         if (error instanceof NoStateError) return { cause: 'history', error };
         if (error instanceof ApplyError) return { cause: 'bug', error };
         if (error instanceof StateDamageError) return { cause: 'bug', error: applyErrorOf(error) ?? error };
-        if (!store.isFull(error)) throw error;
-        this.#say('has no room to rebuild its state: free some space');
+        if (!database.isFull(error)) throw error;
+        this.#setNote('has no room to rebuild its state: free some space');
         await sleep(PAUSE_MS_MAX);
       }
     }
@@ -183,7 +183,7 @@ export class Standby implements DriverHost {
     let received: { readonly path: string } | null = null;
     try {
       for (const offsets of windowsOf(header.size)) {
-        const chunks = await inOrder(offsets.map((offset) => rpc.call('read_state', { index, offset }, options)));
+        const chunks = await settleInOrder(offsets.map((offset) => rpc.call('read_state', { index, offset }, options)));
         for (const [at, { data }] of chunks.entries()) await receiver.checkpointChunk(index, offsets[at]!, data);
       }
       while (received === null) received = await receiver.endCheckpoint(index);
@@ -191,7 +191,7 @@ export class Standby implements DriverHost {
       receiver.abandon(header);
     }
     try {
-      await this.#run(completeState(this.#options.store, new StateFile(received.path)));
+      await this.#run(completeState(this.#options.database, new StateFile(received.path)));
     } finally {
       if (!this.#isStopped) removeStateFile(received.path);
     }
@@ -201,11 +201,11 @@ export class Standby implements DriverHost {
    * Throws unless the checkpoint's chain hash matches this log's, which proves that it was built from the same entries.
    */
   async #requireOnChain({ meta: { index }, chain }: CheckpointHeader): Promise<void> {
-    const { store } = this.#options;
+    const { database } = this.#options;
     for (const endMs = performance.now() + CATCH_UP_MS_MAX; !this.#isStopped; await sleep(CATCH_UP_POLL_MS)) {
-      const own = store.chainOfHistory(index);
+      const own = database.chainOfHistory(index);
       if (own !== null && Buffer.compare(own, chain) === 0) return;
-      if (index <= store.commitIndex || performance.now() > endMs) break;
+      if (index <= database.commitIndex || performance.now() > endMs) break;
     }
     throw new MtError('INTEGRITY', 'Its state is at an entry that this log does not have');
   }
@@ -228,7 +228,7 @@ export class Standby implements DriverHost {
     return currentMembers(membership).filter(({ node, standing }) => node !== id && standing !== 'awaited');
   }
 
-  #say(note: string): void {
+  #setNote(note: string): void {
     if (note !== this.note) this.#options.log.warn(`this tracker serves no daemon: it ${note}`);
     this.note = note;
   }

@@ -5,16 +5,16 @@ import assert from 'node:assert';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { ADMIN_NUMBER } from '../../codec/cluster/admin-api.ts';
-import type { ChannelApi, Founder, TrackerAt } from '../../codec/cluster/tracker-channel.ts';
+import type { ChannelApi, Founder, NumberedTracker } from '../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import { hasLogAside, setLogAside } from '../persistence/damaged-files.ts';
+import { hasQuarantinedLog, quarantineLog } from '../persistence/damaged-files.ts';
 import { isDamage, isDiskError } from '../persistence/database.ts';
 import { openState } from '../persistence/load-state.ts';
-import { Store } from '../persistence/store.ts';
+import { TrackerDatabase } from '../persistence/store.ts';
 import type { Membership } from '../raft/types.ts';
 import { AdminServer } from './admin-server.ts';
 import { sha256 } from './base/digest.ts';
@@ -25,7 +25,7 @@ import { Member, type MemberOptions } from './member.ts';
 import { Formation } from './membership/formation.ts';
 import type { Driver } from './replication/driver.ts';
 import type { RaftEngine } from './replication/raft-engine.ts';
-import { currentMembers, rosterOf, trackersInWords } from './replication/roster.ts';
+import { currentMembers, rosterOf, formatTrackers } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
 import type { ServerHealth } from './server/server-health.ts';
 import { Standby, type StateLoss } from './standby.ts';
@@ -40,7 +40,7 @@ const VOTERS_MIN = 3;
 export interface LogLoss {
   readonly error: Error;
   readonly clusterId: string | null;
-  readonly others: readonly TrackerAt[];
+  readonly others: readonly NumberedTracker[];
 }
 
 export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAddresses'> {
@@ -70,7 +70,7 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
   /** If set, the tracker leaves its files untouched until a leader admits it as a learner. */
   readonly logLoss?: LogLoss;
   /** Receives every tracker that the cluster has had, at the start and after each change. */
-  readonly onRoster?: (roster: readonly TrackerAt[]) => void;
+  readonly onRoster?: (roster: readonly NumberedTracker[]) => void;
   /** Called when the cluster has removed this tracker, which must then stop. */
   readonly onRemoved?: () => void;
   /** Called on an unrecoverable error. */
@@ -82,7 +82,7 @@ export interface TrackerConfig extends Pick<MemberOptions, 'onEvents' | 'otherAd
 export class Tracker {
   readonly #config: TrackerConfig;
   /** The database; null while a damaged log is in its place. */
-  #opened: Store | null;
+  #opened: TrackerDatabase | null;
   /** The incarnation id to use if the data directory is new. */
   readonly #incarnation: string;
   readonly #channels: Channels;
@@ -97,7 +97,7 @@ export class Tracker {
    * The members' addresses as the leader sent them, for a learner whose log lacks them and whose tracker file may be
    * outdated.
    */
-  #told: readonly TrackerAt[] = [];
+  #announcedMembers: readonly NumberedTracker[] = [];
   readonly #becameMember = Promise.withResolvers<void>();
   /** Resolves when this tracker belongs to a cluster and its data is loaded. */
   readonly ready: Promise<void>;
@@ -119,7 +119,7 @@ export class Tracker {
   private constructor(config: TrackerConfig, identity: TlsIdentity) {
     this.#config = config;
     this.#incarnation = randomToken();
-    this.#opened = config.logLoss ? null : this.#openStore();
+    this.#opened = config.logLoss ? null : this.#openDatabase();
     const { key, log } = config;
     const hello = () => this.#hello();
     this.ready = this.#becameMember.promise;
@@ -139,7 +139,7 @@ export class Tracker {
           this.#standby?.driver.input({ type: 'unreachable', node });
         },
         channelHandlers: (from) => this.#channelHandlers(from),
-        attachment: (entry) => this.#store.log.attachment(entry),
+        attachment: (entry) => this.#database.log.attachment(entry),
         onInternalError: (error) => this.#onInternalError(error),
       },
     );
@@ -156,7 +156,7 @@ export class Tracker {
     this.#admins = new AdminServer({ ...served, member: () => this.#member });
   }
 
-  get #store(): Store {
+  get #database(): TrackerDatabase {
     assert(this.#opened, 'the log is open');
     return this.#opened;
   }
@@ -165,16 +165,16 @@ export class Tracker {
     return this.#member?.engine.driver ?? this.#standby?.driver ?? null;
   }
 
-  #openStore(): Store {
+  #openDatabase(): TrackerDatabase {
     const { dataDir, number, onCommit } = this.#config;
-    const store = new Store(dataDir, number, this.#incarnation);
-    store.onCommit = onCommit ?? null;
-    return store;
+    const database = new TrackerDatabase(dataDir, number, this.#incarnation);
+    database.onCommit = onCommit ?? null;
+    return database;
   }
 
   /** Sets a disk quota for this tracker's database, in pages. */
   limitPages(pages: number): void {
-    this.#store.limitPages(pages);
+    this.#database.limitPages(pages);
   }
 
   /** Where it listens. */
@@ -198,7 +198,7 @@ export class Tracker {
     const { logLoss, number } = this.#config;
     if (this.#standby) return `Tracker ${number} ${this.#standby.note}`;
     if (logLoss && !this.#opened) {
-      const others = trackersInWords(logLoss.others);
+      const others = formatTrackers(logLoss.others);
       return `Tracker ${number} has a damaged log and does not vote. It waits for ${others} to lead and refill it. If none can lead: mt trackerd recover`;
     }
     return this.#formation?.waitingFor ?? '';
@@ -212,7 +212,7 @@ export class Tracker {
 
   /** A clean stop: closes all connections and flushes the data. */
   async stop(): Promise<void> {
-    await this.#member?.sayGoodbye();
+    await this.#member?.prepareToStop();
     await this.abort();
   }
 
@@ -262,7 +262,7 @@ export class Tracker {
       this.#channels.setPeers(new Map(logLoss.others.map(({ number: other, host, port }) => [other, { host, port }])));
       return log.error({ why: logLoss.error.message }, this.waitingFor);
     }
-    const isMember = this.#store.identity.cluster_id !== null;
+    const isMember = this.#database.identity.cluster_id !== null;
     if (isMember && stateLoss) return this.#startStandby(stateLoss);
     if (isMember) this.#startMember(false);
     const count = (this.engine && currentMembers(this.engine.membership).length) || addresses.length;
@@ -271,7 +271,7 @@ export class Tracker {
     this.#channels.setPeers(peersOf(addresses, number));
     this.#formation = new Formation({
       number,
-      incarnation: this.#store.identity.incarnation,
+      incarnation: this.#database.identity.incarnation,
       addresses,
       channels: this.#channels,
       onlyJoins: this.#whyOnlyJoins(),
@@ -281,15 +281,15 @@ export class Tracker {
   }
 
   #whyOnlyJoins(): string | null {
-    if (this.#store.origin) return 'holds a backup: it cannot found a cluster, except by mt trackerd recover';
-    if (hasLogAside(this.#config.dataDir)) return 'has set a damaged log aside: it cannot found a cluster';
+    if (this.#database.origin) return 'holds a backup: it cannot found a cluster, except by mt trackerd recover';
+    if (hasQuarantinedLog(this.#config.dataDir)) return 'has set a damaged log aside: it cannot found a cluster';
     return this.#config.addresses[this.#config.number - 1] ? null : 'is not in the tracker file';
   }
 
   /** Returns a status note on anything unusual about this tracker, or null. */
   #note(): string | null {
     if (this.#member?.engine.driver.isDiskFull) return 'its disk is full: it only reads';
-    if (this.#member?.receiver.hasNoRoom) return 'its disk is full: it cannot catch up';
+    if (this.#member?.receiver.isOutOfSpace) return 'its disk is full: it cannot catch up';
     const { logLoss } = this.#config;
     if (logLoss && !this.#isVoter()) return `refills after damage was found (${logLoss.error.message})`.slice(0, 500);
     return this.#member?.medianClock.note ?? null;
@@ -301,7 +301,7 @@ export class Tracker {
 
   #onRemoved(): void {
     if (this.#driver) {
-      this.#store.noteRemoved();
+      this.#database.noteRemoved();
       this.#config.onRemoved?.();
     } else this.#config.log.warn(`the cluster has removed tracker ${this.#config.number}: a new one gets a new number`);
   }
@@ -315,7 +315,7 @@ export class Tracker {
   /** Joins a cluster durably, as a founder or a learner, and starts the member. */
   #join(clusterId: string, founders: readonly Founder[] | null): void {
     this.#opened ??= this.#replaceDamagedLog(clusterId);
-    this.#store.joinCluster(clusterId, founders); // on a full disk this throws, and the request is repeated
+    this.#database.joinCluster(clusterId, founders); // on a full disk this throws, and the request is repeated
     this.#formation?.stop();
     this.#formation = null;
     try {
@@ -332,7 +332,7 @@ export class Tracker {
    * Moves the damaged log aside and opens an empty one. That is safe because the leader has committed this incarnation
    * as a learner, so a majority without this tracker has every acknowledged entry.
    */
-  #replaceDamagedLog(clusterId: string): Store {
+  #replaceDamagedLog(clusterId: string): TrackerDatabase {
     const { logLoss, dataDir, number, log } = this.#config;
     if ((logLoss!.clusterId ?? clusterId) !== clusterId) {
       throw new MtError(
@@ -341,14 +341,14 @@ export class Tracker {
         'With an empty data directory it would join this one.',
       );
     }
-    const found = { why: logLoss!.error.message, aside: setLogAside(dataDir) };
+    const found = { why: logLoss!.error.message, aside: quarantineLog(dataDir) };
     log.error(found, 'damaged data was set aside; it is refilled from the other trackers');
-    return this.#openStore();
+    return this.#openDatabase();
   }
 
-  #meet(members: readonly TrackerAt[]): void {
+  #setAnnouncedMembers(members: readonly NumberedTracker[]): void {
     const { number, addresses } = this.#config;
-    this.#told = members;
+    this.#announcedMembers = members;
     const membership = this.#driver?.status().membership;
     if (membership) this.#channels.setPeers(this.#peersIn(membership, addresses, number));
   }
@@ -357,8 +357,8 @@ export class Tracker {
     const { number, addresses, key, log, onFatal, tunnelDirectory, snapshots = SNAPSHOTS_DEFAULT } = this.#config;
     this.#member = new Member({
       number,
-      store: this.#store,
-      stateFile: openState(this.#store, sha256, () =>
+      database: this.#database,
+      stateFile: openState(this.#database, sha256, () =>
         log.info('builds its state from the log; with many files this takes minutes'),
       ),
       channels: this.#channels,
@@ -387,7 +387,7 @@ export class Tracker {
     const onMembership = (membership: Membership) =>
       this.#channels.setPeers(this.#peersIn(membership, addresses, number));
     this.#standby = new Standby({
-      store: this.#store,
+      database: this.#database,
       channels: this.#channels,
       log,
       loss,
@@ -405,7 +405,7 @@ export class Tracker {
   #peersIn(membership: Membership, addresses: readonly Address[], number: number): Map<number, Address> {
     const peers = peersOf(addresses, number);
     const roster = rosterOf(membership);
-    for (const entry of roster.length > 0 ? roster : this.#told) {
+    for (const entry of roster.length > 0 ? roster : this.#announcedMembers) {
       if (entry.number !== number) peers.set(entry.number, { host: entry.host, port: entry.port });
     }
     return peers;
@@ -423,9 +423,9 @@ export class Tracker {
       formation: () => this.#formation,
       member: () => this.#member,
       standby: () => this.#standby,
-      store: () => this.#store,
+      database: () => this.#database,
       join: (clusterId) => this.#join(clusterId, null),
-      meet: (members) => this.#meet(members),
+      setMembers: (members) => this.#setAnnouncedMembers(members),
       onRemoved: () => this.#onRemoved(),
       note: () => this.#note(),
     });

@@ -1,7 +1,7 @@
 // Applies one committed entry that carries a command. A running tracker and every replay come through here, so they agree on what it means.
 
 import { MtError } from '../../codec/errors.ts';
-import { apply, refuse } from '../state/apply.ts';
+import { apply, refuseEntry } from '../state/apply.ts';
 import { toHex } from '../state/base/bytes.ts';
 import { UnknownCommandError } from '../state/log/commands.ts';
 import { readEntry } from '../state/log/gate.ts';
@@ -49,7 +49,7 @@ export function applyEntry(
   manifests?: Uint8Array | ManifestSource,
 ): { readonly command: Command | null; readonly applied: Applied } {
   const command = readEntry(data, state.version);
-  if (command instanceof MtError) return { command: null, applied: refuse(state, index, command) };
+  if (command instanceof MtError) return { command: null, applied: refuseEntry(state, index, command) };
   const userId = state.sessions.get(command.actor.session ?? '')?.daemon.user.id;
   try {
     const source = manifests instanceof Uint8Array ? manifestsOf(command, manifests) : manifests;

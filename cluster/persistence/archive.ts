@@ -7,14 +7,14 @@ import { MtError } from '../../codec/errors.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Db, openReadOnly } from './database.ts';
-import { markedCommit } from './durable-mark.ts';
+import { watermarkCommitIndex } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, MARK_FILE, membershipOf } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, membershipOf } from './store.ts';
 
 export interface Archive {
   /** Where a backup was taken; null for a tracker's own data. */
@@ -72,7 +72,7 @@ function archiveOf(db: Db, dataDir: string, isFile: boolean): Archive {
     db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)'); // the earlier releases have none
   }
   const scratches: StateFile[] = [];
-  const marked = (): number => (isFile ? 0 : markedCommit(join(dataDir, MARK_FILE)));
+  const marked = (): number => (isFile ? 0 : watermarkCommitIndex(join(dataDir, WATERMARK_FILE)));
   const records = new RecordTable(db);
   const manifests = new ManifestTable(db);
   const snapshots = new RaftSnapshotTable(db, { voters: [], learners: [], info: {} });

@@ -11,14 +11,14 @@ import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durable.ts';
 import { hasOldRules } from '../state/base/limits.ts';
 import { DamageError, openReadOnly } from './database.ts';
-import { markedCommit } from './durable-mark.ts';
+import { watermarkCommitIndex } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { IMAGE_CHUNK_BYTES, ImageWriter } from './raft-snapshot-forms.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
 import { copyStateFile, removeStateFile, STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
 
 /** The suffix of the copy while it is being written. No other process writes to it. */
 const UNFINISHED = '.unfinished';
@@ -38,7 +38,7 @@ export function makeBackup(dataDir: string, path: string, nowMs: number, check: 
     // Copy the log last, so that it has the entries that the state and the watermark refer to.
     const hasState = existsSync(join(dataDir, STATE_FILE));
     if (hasState) copyStateFile(join(dataDir, STATE_FILE), stateCopy);
-    const commit = markedCommit(join(dataDir, MARK_FILE));
+    const commit = watermarkCommitIndex(join(dataDir, WATERMARK_FILE));
     copy(join(dataDir, DATABASE_FILE), unfinished);
     strip(unfinished, nowMs, commit);
     if (hasState) embed(stateCopy, unfinished);

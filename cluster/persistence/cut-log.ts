@@ -2,7 +2,7 @@
 // committed entry.
 import type { Membership } from '../raft/types.ts';
 import type { EventLog } from './event-log.ts';
-import { markerAt } from './raft-snapshot-forms.ts';
+import { pointerSnapshotAt } from './raft-snapshot-forms.ts';
 import type { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import type { RecordTable } from './record-table.ts';
 
@@ -27,7 +27,7 @@ export function cutLog(
   if (snapshots.newest().meta.index > index) {
     const [row] = log.rows(index, before);
     const stored = snapshots.all().find(({ meta }) => meta.index === index);
-    const snapshot = stored ?? markerAt({ meta: { index, term: row!.term, membership }, chain: row!.chain });
+    const snapshot = stored ?? pointerSnapshotAt({ meta: { index, term: row!.term, membership }, chain: row!.chain });
     snapshots.complete(snapshot);
     if (log.firstIndex() > before) records.write('log_start', { purged_index: index, purged_term: snapshot.meta.term });
     log.reload();

@@ -7,30 +7,30 @@ import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Archive, membershipOfLog, openArchive } from './archive.ts';
 import { STATE_FILE } from './state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
 
 const PREFIX = 'damaged-';
 const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];
 
 /** Quarantines the state file, and returns the directory. */
-export function setStateAside(dataDir: string): string {
-  return setAside(dataDir, withWal(STATE_FILE));
+export function quarantineState(dataDir: string): string {
+  return quarantine(dataDir, withWal(STATE_FILE));
 }
 
 /**
  * Quarantines the state, the log and the watermark, and returns the directory. The watermark moves last, so that after
  * a crash it shows that the log is missing.
  */
-export function setLogAside(dataDir: string): string {
-  return setAside(dataDir, [...withWal(STATE_FILE), ...withWal(DATABASE_FILE), MARK_FILE]);
+export function quarantineLog(dataDir: string): string {
+  return quarantine(dataDir, [...withWal(STATE_FILE), ...withWal(DATABASE_FILE), WATERMARK_FILE]);
 }
 
 /** Reports whether the data directory contains a quarantined log. */
-export function hasLogAside(dataDir: string): boolean {
+export function hasQuarantinedLog(dataDir: string): boolean {
   return readdirSync(dataDir).some((name) => name.startsWith(PREFIX) && existsSync(join(dataDir, name, DATABASE_FILE)));
 }
 
-function setAside(dataDir: string, files: readonly string[]): string {
+function quarantine(dataDir: string, files: readonly string[]): string {
   const aside = join(dataDir, `${PREFIX}${new Date().toISOString().replaceAll(':', '.')}`);
   mkdirSync(aside, { mode: 0o700, recursive: true });
   for (const file of files) {

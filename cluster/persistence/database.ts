@@ -9,7 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { explainOldSystem } from '../../codec/system/base/libraries.ts';
 import { readOwnFile } from '../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../codec/system/files/disks.ts';
-import { FULL_SYNC } from '../../codec/system/files/durable.ts';
+import { FULL_FSYNC_PRAGMA } from '../../codec/system/files/durable.ts';
 import { shrinkWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { isDiskFull } from './disk-full.ts';
@@ -31,7 +31,7 @@ export function openDatabase(path: string): Db {
   try {
     db = connect(path, {}, (opened) => opened.pragma('journal_mode = WAL'));
     db.pragma('synchronous = FULL'); // after journal_mode: WAL resets it on a new file
-    db.pragma(FULL_SYNC);
+    db.pragma(FULL_FSYNC_PRAGMA);
     db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
     db.pragma(`cache_size = -${CACHE_KIB}`);
     shrinkWhenIdle(db);
@@ -41,7 +41,7 @@ export function openDatabase(path: string): Db {
   } catch (error) {
     const isFull = isDiskFull(error, path);
     db?.close();
-    throw isFull ? noRoomToOpen(path) : explainSqlite(error, path);
+    throw isFull ? diskFullOnOpen(path) : explainSqlite(error, path);
   }
 }
 
@@ -131,14 +131,14 @@ export function isDiskError(error: unknown): boolean {
   return error instanceof Database.SqliteError && /^SQLITE_(IOERR|READONLY|CANTOPEN|FULL)/.test(error.code);
 }
 
-function noRoomToOpen(path: string): MtError {
+function diskFullOnOpen(path: string): MtError {
   const message = `The disk is full, so the database ${path} cannot be opened`;
   return new MtError('DISK_FULL', message, 'Free some space and start again.');
 }
 
 function explainSqlite(error: unknown, path: string): unknown {
   if (!(error instanceof Database.SqliteError)) return explainOldSystem(error) ?? error;
-  if (isDiskFull(error)) return noRoomToOpen(path);
+  if (isDiskFull(error)) return diskFullOnOpen(path);
   if (error.code === 'SQLITE_READONLY' && isOfLaterFormat(path)) {
     return new DamageError(`${path} is marked as read-only`, { cause: error });
   }

@@ -8,7 +8,7 @@ import { errnoOf, isOutOfSpace } from '../../codec/system/base/errno.ts';
 
 /** The probe's bytes: more than a SQLite page, and more than the slack in a file's last block. */
 const PROBE = Buffer.alloc(128 * 1024);
-const NO_ROOM: ReadonlySet<unknown> = new Set(['EFBIG', 'SQLITE_IOERR_SHMSIZE']);
+const OUT_OF_SPACE_CODES: ReadonlySet<unknown> = new Set(['EFBIG', 'SQLITE_IOERR_SHMSIZE']);
 /** The databases whose last probe found no space. */
 const fullDatabases = new Set<string>();
 
@@ -17,7 +17,7 @@ const fullDatabases = new Set<string>();
  * @param databasePath the database that was written, if this process may write to it.
  */
 export function isDiskFull(error: unknown, databasePath?: string): boolean {
-  if (isMtError(error, 'DISK_FULL') || isOutOfSpace(error) || NO_ROOM.has(errnoOf(error))) return true;
+  if (isMtError(error, 'DISK_FULL') || isOutOfSpace(error) || OUT_OF_SPACE_CODES.has(errnoOf(error))) return true;
   const isWrite = error instanceof Database.SqliteError && error.code === 'SQLITE_IOERR_WRITE';
   if (!isWrite || databasePath === undefined) return false;
   const failure = tryToGrow(`${databasePath}-wal`);

@@ -30,7 +30,7 @@ import { crc32 } from 'node:zlib';
 import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { isDiskFull } from './disk-full.ts';
 
-export interface Promised {
+export interface Watermark {
   /** Last log index and its term. */
   readonly index: number;
   readonly term: number;
@@ -45,7 +45,7 @@ const MAGIC = Buffer.from('MTDM');
 const SLOT_SIZE = 64;
 const SYNC_MS = 100;
 
-export class DurableMark {
+export class DurableWatermark {
   readonly #fd: number;
   readonly #slot = Buffer.alloc(SLOT_SIZE);
   #serial = 0;
@@ -64,7 +64,7 @@ export class DurableMark {
   }
 
   /** Returns the newest intact watermark, or null for a new file. */
-  read(): Promised | null {
+  read(): Watermark | null {
     const [serial, promised] = newestIn(this.#fd);
     this.#serial = serial;
     return promised;
@@ -75,7 +75,7 @@ export class DurableMark {
    * @returns false if the disk is full.
    * @throws if the disk has failed, now or since the last write: the process must exit (scenario 37).
    */
-  write({ index, term, hardTerm, vote, commit }: Promised): boolean {
+  write({ index, term, hardTerm, vote, commit }: Watermark): boolean {
     if (this.#syncError) throw this.#syncError;
     const slot = this.#slot;
     const serial = this.#serial + 1;
@@ -128,16 +128,16 @@ export class DurableMark {
 }
 
 /** Returns the commit index in the watermark of a tracker that may be running, or 0 if there is none. */
-export function markedCommit(path: string): number {
+export function watermarkCommitIndex(path: string): number {
   if (!existsSync(path)) return 0;
   using file = openDescriptor(path, 'r');
   return newestIn(file.fd)[1]?.commit ?? 0;
 }
 
-function newestIn(fd: number): [serial: number, promised: Promised | null] {
+function newestIn(fd: number): [serial: number, promised: Watermark | null] {
   const bytes = Buffer.alloc(2 * SLOT_SIZE);
   readSync(fd, bytes, 0, bytes.length, 0);
-  let newest: [number, Promised | null] = [0, null];
+  let newest: [number, Watermark | null] = [0, null];
   for (const slot of [bytes.subarray(0, SLOT_SIZE), bytes.subarray(SLOT_SIZE)]) {
     if (!slot.subarray(0, 4).equals(MAGIC) || slot.readUInt32BE(4) !== crc32(slot.subarray(8))) continue;
     const numberAt = (offset: number): number => Number(slot.readBigUInt64BE(offset));

@@ -18,7 +18,7 @@ export interface Gap {
 }
 
 /** A row of the history that came without its manifests. */
-export interface Unattached {
+export interface UnattachedRow {
   readonly index: number;
   readonly hash: Uint8Array;
 }
@@ -38,7 +38,7 @@ export class History {
   readonly #deleteBefore: Statement<[number]>;
   readonly #deleteSome: Statement<[number, number]>;
   readonly #deleteAttachments: Statement<[]>;
-  readonly #unattached: Statement<[number, number], Unattached>;
+  readonly #unattached: Statement<[number, number], UnattachedRow>;
   readonly #attach: Statement<[number, Uint8Array]>;
 
   constructor(db: Db, log: EventLog, snapshots: RaftSnapshotTable) {
@@ -120,7 +120,7 @@ export class History {
   }
 
   /** Returns the rows after `from` through `to` that lack their manifests, without which a state cannot be rebuilt. */
-  unattached(from: number, to: number): Unattached[] {
+  unattached(from: number, to: number): UnattachedRow[] {
     return this.#unattached.all(from, to);
   }
 
@@ -141,7 +141,7 @@ export class History {
   }
 
   /** Stores an attachment from another tracker. @returns false if it is not the row's. */
-  attach(row: Unattached, attachment: Uint8Array): boolean {
+  attach(row: UnattachedRow, attachment: Uint8Array): boolean {
     if (!same(hash('sha256', attachment, 'buffer'), row.hash)) return false;
     this.#attach.run(row.index, attachment);
     return true;

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import type { Sha256 } from '../state/log/types.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { DamageError, isOfLaterFormat } from './database.ts';
-import { noRoomFor, requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
+import { diskFullError, requireClosedWhole, requireSaved } from './raft-snapshot-forms.ts';
 import { holdsState } from './raft-snapshot-table.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { type Position, removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
-import type { Store } from './store.ts';
+import type { TrackerDatabase } from './store.ts';
 
 /** There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is whole. */
 export class NoStateError extends StateDamageError {
@@ -20,12 +20,12 @@ export class NoStateError extends StateDamageError {
 }
 
 /** Returns the path at which a state is built or received, until it replaces the tracker's. */
-export function incomingStatePath({ dataDir }: Store, name: number | 'new'): string {
+export function incomingStatePath({ dataDir }: TrackerDatabase, name: number | 'new'): string {
   return join(dataDir, `${STATE_FILE}.${name}`);
 }
 
 /** Verifies every row that the consensus core can see, before anybody votes by it. @throws DamageError */
-export function verifyLog({ snapshots, log }: Store): void {
+export function verifyLog({ snapshots, log }: TrackerDatabase): void {
   const snapshot = snapshots.newest();
   const first = log.firstIndex();
   const chain = verifyRows(log, log.chainAt(first - 1), first, snapshot.meta.index);
@@ -42,26 +42,26 @@ export function verifyLog({ snapshots, log }: Store): void {
  * @throws UnknownCommandError
  * @throws MtError DISK_FULL
  */
-export function openState(store: Store, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
-  const { snapshots, log, dataDir } = store;
-  verifyLog(store);
+export function openState(database: TrackerDatabase, sha256: Sha256, onRebuild: () => void = () => {}): StateFile {
+  const { snapshots, log, dataDir } = database;
+  verifyLog(database);
   const path = join(dataDir, STATE_FILE);
-  let file = openFitting(store, path, (position) => requireInLog(store, position));
+  let file = openFitting(database, path, (position) => requireInLog(database, position));
   if (file === null) {
     // A crash may have come between the log's record of a received Raft snapshot and the renaming of its file.
     const { index } = snapshots.newest().meta;
-    const received = index === 0 ? null : openFitting(store, incomingStatePath(store, index));
+    const received = index === 0 ? null : openFitting(database, incomingStatePath(database, index));
     if (received === null && log.lastIndex() > 0) onRebuild();
     received?.close();
-    if (received) installState(store, received.path);
-    else for (const _ of rebuildState(store, sha256));
+    if (received) installState(database, received.path);
+    else for (const _ of rebuildState(database, sha256));
     file = new StateFile(path);
   }
   try {
-    requireNotOlder(file, store.stateSavedAt);
+    requireNotOlder(file, database.stateSavedAt);
     for (const name of readdirSync(dataDir)) if (name.startsWith(`${STATE_FILE}.`)) rmSync(join(dataDir, name));
     file.compactOnce();
-    catchUp(store, file);
+    catchUp(database, file);
     return file;
   } catch (error) {
     file.close();
@@ -82,12 +82,12 @@ export function requireNotOlder({ state }: StateFile, savedAt: number): void {
  * Applies the committed entries. A save on a full disk rolls them back; they are then applied again, and stay in
  * memory.
  */
-function catchUp(store: Store, file: StateFile): void {
-  const rows = () => applyRows(store, file.state, store.log.chainAt(file.state.index), store.commitIndex, 'required');
+function catchUp(database: TrackerDatabase, file: StateFile): void {
+  const rows = () => applyRows(database, file.state, database.log.chainAt(file.state.index), database.commitIndex, 'required');
   for (const _ of rows()) {
     if (!file.isSaveDue) continue;
-    if (!file.save(store.positionAt(file.state.index))) break;
-    store.noteStateSaved(file.state.index);
+    if (!file.save(database.positionAt(file.state.index))) break;
+    database.noteStateSaved(file.state.index);
   }
   for (const _ of rows());
 }
@@ -95,7 +95,7 @@ function catchUp(store: Store, file: StateFile): void {
 /**
  * Throws DamageError if the state is ahead of the log. That reveals a lost log tail even if the watermark is lost too.
  */
-function requireInLog({ log, identity }: Store, { meta }: Position): void {
+function requireInLog({ log, identity }: TrackerDatabase, { meta }: Position): void {
   // `recover` may cut the log, and makes a new incarnation.
   if (meta.index > log.lastIndex() && identity.incarnation in meta.membership.info)
     throw new DamageError(`the log ends at ${log.lastIndex()}, but the state has applied ${meta.index}`);
@@ -105,11 +105,11 @@ function requireInLog({ log, identity }: Store, { meta }: Position): void {
  * Opens a state file, or returns null if it is missing or does not match the log.
  * @param onUnfit called for a mismatch.
  */
-function openFitting(store: Store, path: string, onUnfit?: (position: Position) => void): StateFile | null {
+function openFitting(database: TrackerDatabase, path: string, onUnfit?: (position: Position) => void): StateFile | null {
   if (!existsSync(path)) return null;
   if (isOfLaterFormat(path)) throw new StateDamageError('the state file is marked as read-only');
   const file = new StateFile(path);
-  if (fitsLog(store, file.position)) return file;
+  if (fitsLog(database, file.position)) return file;
   file.close();
   if (file.position) onUnfit?.(file.position);
   return null;
@@ -119,21 +119,21 @@ function openFitting(store: Store, path: string, onUnfit?: (position: Position) 
  * Builds the state at the newest Raft snapshot from the log's history, and installs it. It pauses after each entry.
  * @throws NoStateError @throws DamageError when the newest Raft snapshot is damaged.
  */
-export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
-  const { snapshots, history } = store;
-  const path = incomingStatePath(store, 'new');
+export function* rebuildState(database: TrackerDatabase, sha256: Sha256): Generator<void> {
+  const { snapshots, history } = database;
+  const path = incomingStatePath(database, 'new');
   const start = snapshots.all().findLast(holdsState) ?? null;
   if (history.first() > (start?.meta.index ?? 0) + 1) throw new NoStateError(`it begins at entry ${history.first()}`);
   removeStateFile(path);
   try {
-    const file = restoreSnapshot(store, start, sha256, (fill) => {
+    const file = restoreSnapshot(database, start, sha256, (fill) => {
       fill?.(path);
       return new StateFile(path, 'durable', fill === undefined);
     });
-    yield* completeState(store, file);
+    yield* completeState(database, file);
   } catch (error) {
     removeStateFile(path);
-    if (store.isFull(error)) throw noRoomFor(path);
+    if (database.isFull(error)) throw diskFullError(path);
     const isOfHistory = error instanceof DamageError && start?.meta.index !== snapshots.newest().meta.index;
     throw isOfHistory ? new NoStateError(error.message) : error;
   }
@@ -143,26 +143,26 @@ export function* rebuildState(store: Store, sha256: Sha256): Generator<void> {
  * Applies the history to a state of this log until it reaches the newest Raft snapshot, closes it, and installs it. It pauses after each entry.
  * @throws DamageError when the history does not have all that is needed.
  */
-export function* completeState(store: Store, file: StateFile): Generator<void> {
+export function* completeState(database: TrackerDatabase, file: StateFile): Generator<void> {
   const { state } = file;
-  const index = Math.max(state.index, store.snapshots.newest().meta.index);
+  const index = Math.max(state.index, database.snapshots.newest().meta.index);
   try {
-    const chain = file.position?.chain ?? store.chainOfHistory(state.index)!;
-    for (const _ of applyRows(store, state, chain, index, 'optional')) {
+    const chain = file.position?.chain ?? database.chainOfHistory(state.index)!;
+    for (const _ of applyRows(database, state, chain, index, 'optional')) {
       if (file.isSaveDue) requireSaved(file, null);
       yield;
     }
     if (state.index !== index) throw new DamageError(`log row ${state.index + 1} is missing`);
     if (state.manifests.areMissing()) throw new DamageError('a manifest is missing');
-    requireSaved(file, store.positionAt(index));
+    requireSaved(file, database.positionAt(index));
     requireClosedWhole(file);
   } finally {
     file.close();
   }
-  installState(store, file.path);
+  installState(database, file.path);
 }
 
-function installState(store: Store, path: string): void {
-  store.forgetStateSaved();
-  replaceStateFile(path, join(store.dataDir, STATE_FILE));
+function installState(database: TrackerDatabase, path: string): void {
+  database.forgetStateSaved();
+  replaceStateFile(path, join(database.dataDir, STATE_FILE));
 }

@@ -24,7 +24,7 @@ import type { Position, StateFile } from './state-file.ts';
 export const IMAGE_CHUNK_BYTES = 256 * 1024;
 const HEAD = Buffer.from(encodeCbor(['head', STATE_FORMAT]));
 
-export function markerAt({ meta, chain }: Position): RaftSnapshot {
+export function pointerSnapshotAt({ meta, chain }: Position): RaftSnapshot {
   return { meta, chain, chunkCount: 1, size: HEAD.length, hash: hashOfChunks([HEAD]), head: HEAD };
 }
 
@@ -54,7 +54,7 @@ export class ImageWriter {
 
   finish(): RaftSnapshot {
     return {
-      ...markerAt(this.#position),
+      ...pointerSnapshotAt(this.#position),
       chunkCount: this.#chunkCount,
       size: HEAD.length + this.size,
       hash: this.#hash.digest(),
@@ -96,15 +96,15 @@ export function* importSnapshot(
 
 /** Saves the state file, or throws DISK_FULL. */
 export function requireSaved(file: StateFile, position: Position | null): void {
-  if (!file.save(position)) throw noRoomFor(file.path);
+  if (!file.save(position)) throw diskFullError(file.path);
 }
 
 /** Closes the state file without leaving a WAL, or throws DISK_FULL. */
 export function requireClosedWhole(file: StateFile): void {
-  if (!file.closeWhole()) throw noRoomFor(file.path);
+  if (!file.checkpointAndClose()) throw diskFullError(file.path);
 }
 
-export function noRoomFor(path: string): MtError {
+export function diskFullError(path: string): MtError {
   return new MtError(
     'DISK_FULL',
     `The disk is full, so ${path} cannot be written`,

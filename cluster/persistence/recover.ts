@@ -13,7 +13,7 @@ import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
-import { DATABASE_FILE, MARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
 
 export interface NewCluster {
   readonly number: number;
@@ -41,7 +41,7 @@ export function foundNewCluster(dataDir: string, cluster: NewCluster, cut?: Cut)
   const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(log.lastIndex()) ?? 0) + 1;
   const data = encodeMembership(membership);
   // The watermark applies only to the old cluster.
-  rmSync(join(dataDir, MARK_FILE), { force: true });
+  rmSync(join(dataDir, WATERMARK_FILE), { force: true });
   db.transaction(() => {
     if (cut) cutLog(records, snapshots, log, cut);
     const boot = (records.read('identity')?.boot ?? 0) + 1;

@@ -15,7 +15,7 @@ import { holdsState } from './raft-snapshot-table.ts';
 import type { Position } from './state-file.ts';
 import { copyStateFile, type StateFile } from './state-file.ts';
 
-export interface Replayed {
+export interface ReplayedEntry {
   readonly row: EntryRow;
   /** Null for entries that carry no command, or a malformed one. */
   readonly command: Command | null;
@@ -27,7 +27,7 @@ export interface Replay {
   readonly anchor: number;
   readonly state: State;
   /** Applies and yields the entries through the current commit index. Call it again for later entries. */
-  more(): Generator<Replayed>;
+  more(): Generator<ReplayedEntry>;
   /** Verifies the entries after `state.index` without applying them. @returns the last verified index. @throws DamageError */
   verifyRest(): number;
 }
@@ -120,7 +120,7 @@ export function* applyRows(
   chain: Uint8Array,
   upTo: number,
   manifests: Manifests,
-): Generator<Replayed> {
+): Generator<ReplayedEntry> {
   let previous = chain;
   for (const row of tables.log.rows(state.index + 1, upTo + 1)) {
     previous = verifyNext(row, state.index + 1, previous);

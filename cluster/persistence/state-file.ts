@@ -10,7 +10,7 @@ import { closing } from '../../codec/closing.ts';
 import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
 import { MtError } from '../../codec/errors.ts';
 import { sha256Schema } from '../../codec/ids.ts';
-import { FULL_SYNC, syncDirectorySync } from '../../codec/system/files/durable.ts';
+import { FULL_FSYNC_PRAGMA, syncDirectorySync } from '../../codec/system/files/durable.ts';
 import { shrinkWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
@@ -41,7 +41,7 @@ export interface Position {
 const positionSchema = v.strictObject({ meta: snapshotMetaSchema, chain: sha256Schema });
 
 /** The file's bytes at one position. They stay as they are until it is released, and meanwhile the WAL grows. */
-export interface Image extends Position {
+export interface StateImage extends Position {
   readonly size: number;
   read(offset: number, length: number): Buffer;
   release(): void;
@@ -171,7 +171,7 @@ export class StateFile {
    * save.
    * @returns null while a reader or a full disk prevents a WAL checkpoint.
    */
-  freeze(): Image | null {
+  freeze(): StateImage | null {
     if (this.#frozen === null) {
       if (!this.#checkpoint()) return null;
       this.#db.pragma('wal_autocheckpoint = 0');
@@ -206,7 +206,7 @@ export class StateFile {
    * behind on a full disk.
    * @returns false if the disk is full.
    */
-  closeWhole(): boolean {
+  checkpointAndClose(): boolean {
     const isWhole = this.#checkpoint();
     this.close();
     return isWhole;
@@ -284,7 +284,7 @@ export function removeStateFile(path: string): void {
   for (const suffix of ['', '-journal', '-wal', '-shm']) rmSync(path + suffix, { force: true });
 }
 
-/** Durably replaces one state file with another. Both must be closed, and `from` must have no WAL (`closeWhole`). */
+/** Durably replaces one state file with another. Both must be closed, and `from` must have no WAL (`checkpointAndClose`). */
 export function replaceStateFile(from: string, to: string): void {
   removeStateFile(to);
   syncDirectorySync(dirname(to));
@@ -300,7 +300,7 @@ function openFor(mode: 'durable' | 'scratch', path: string, isNew: boolean): Db 
     opened.pragma(`journal_mode = ${isDurable ? 'WAL' : 'MEMORY'}`);
   });
   db.pragma(`synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
-  db.pragma(FULL_SYNC);
+  db.pragma(FULL_FSYNC_PRAGMA);
   db.pragma(`cache_size = -${CACHE_KIB}`);
   shrinkWhenIdle(db);
   db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);

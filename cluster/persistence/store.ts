@@ -12,8 +12,8 @@ import { detach } from './attachments.ts';
 import { KIND_NAME } from './checksum.ts';
 import { DamageError, type Db, openDatabase } from './database.ts';
 import { isDiskFull } from './disk-full.ts';
-import type { Promised } from './durable-mark.ts';
-import { DurableMark } from './durable-mark.ts';
+import type { Watermark } from './durable-mark.ts';
+import { DurableWatermark } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
@@ -22,7 +22,7 @@ import { type Identity, type Member, type RecordOf, RecordTable } from './record
 import { type Position, STATE_FILE } from './state-file.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
-export const MARK_FILE = 'promised';
+export const WATERMARK_FILE = 'promised';
 /**
  * Entries between two writes of the commit index to the database. The watermark has the exact index, so this copy
  * matters only if the database is moved without it.
@@ -37,11 +37,11 @@ export interface Batch {
   readonly received: (index: Index) => RaftSnapshot | null;
 }
 
-export class Store {
+export class TrackerDatabase {
   readonly dataDir: string;
   readonly #db: Db;
   readonly #records: RecordTable;
-  readonly #mark: DurableMark;
+  readonly #watermark: DurableWatermark;
   readonly manifests: ManifestTable;
   #identity: Identity;
   #hardState: HardState & { commit: Index };
@@ -63,7 +63,7 @@ export class Store {
   constructor(dataDir: string, number: number, newIncarnation: string) {
     this.dataDir = dataDir;
     this.#db = openDatabase(join(dataDir, DATABASE_FILE));
-    let mark: DurableMark | undefined;
+    let watermark: DurableWatermark | undefined;
     try {
       this.#records = new RecordTable(this.#db);
       this.manifests = new ManifestTable(this.#db);
@@ -79,14 +79,14 @@ export class Store {
       this.history = new History(this.#db, this.log, this.snapshots);
       const hasRun = this.log.lastIndex() > 0 || existsSync(join(dataDir, STATE_FILE));
       if (!known && !this.origin && hasRun) throw new DamageError('the identity is gone');
-      this.#mark = mark = new DurableMark(join(dataDir, MARK_FILE));
-      const promised = mark.read();
-      if (promised) this.#checkMark(promised);
+      this.#watermark = watermark = new DurableWatermark(join(dataDir, WATERMARK_FILE));
+      const promised = watermark.read();
+      if (promised) this.#checkWatermark(promised);
       this.#commitIndex = Math.min(Math.max(this.#hardState.commit, promised?.commit ?? 0), this.log.lastIndex());
       // Only now: a new identity would hide the damage from the next start.
       this.recordBoot();
     } catch (error) {
-      mark?.close();
+      watermark?.close();
       this.#db.close();
       throw error;
     }
@@ -187,7 +187,7 @@ export class Store {
    * @returns false when the disk is full: nothing was written, the same batch may be tried again.
    */
   commit(batch: Batch): boolean {
-    if (!this.#promiseLess(batch.writes)) return false;
+    if (!this.#lowerWatermark(batch.writes)) return false;
     try {
       this.#db.exec('BEGIN IMMEDIATE');
       for (const write of batch.writes) this.#write(write, batch);
@@ -196,7 +196,7 @@ export class Store {
       const startedAtMs = performance.now();
       this.#db.exec('COMMIT');
       this.onCommit?.(performance.now() - startedAtMs);
-      this.#promise(this.log.lastIndex());
+      this.#writeWatermark(this.log.lastIndex());
       for (const { append } of batch.writes) dropAttachments(append);
       return true;
     } catch (error) {
@@ -215,7 +215,7 @@ export class Store {
   noteCommit(commit: Index): void {
     if (commit <= this.#commitIndex) return;
     this.#commitIndex = commit;
-    this.#promise(this.log.lastIndex());
+    this.#writeWatermark(this.log.lastIndex());
   }
 
   /** Writes the commit index to the database itself, before a planned stop. */
@@ -283,7 +283,7 @@ export class Store {
   }
 
   close(): void {
-    this.#mark.close();
+    this.#watermark.close();
     this.#db.close();
   }
 
@@ -316,15 +316,15 @@ export class Store {
    * watermark, which looks like damage.
    * @returns false if the disk is full.
    */
-  #promiseLess(writes: readonly Write[]): boolean {
+  #lowerWatermark(writes: readonly Write[]): boolean {
     let end = this.log.lastIndex();
     for (const { truncateFrom, snapshot } of writes) {
       if (truncateFrom !== null) end = Math.min(end, truncateFrom - 1);
       if (snapshot) end = Math.min(end, snapshot.index); // a diverging log ends at the Raft snapshot
     }
     if (end === this.log.lastIndex()) return true;
-    if (!this.#promise(end)) return false;
-    this.#mark.sync();
+    if (!this.#writeWatermark(end)) return false;
+    this.#watermark.sync();
     return true;
   }
 
@@ -332,13 +332,13 @@ export class Store {
    * Records in the watermark that the hard state and the log through `index` are durable. On a full disk it returns
    * false, and the watermark is unchanged.
    */
-  #promise(index: Index): boolean {
+  #writeWatermark(index: Index): boolean {
     const { term: hardTerm, vote } = this.#hardState;
-    return this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
+    return this.#watermark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
   }
 
   /** Throws DamageError if the log or the vote is behind the watermark. */
-  #checkMark({ index, term, hardTerm, vote }: Promised): void {
+  #checkWatermark({ index, term, hardTerm, vote }: Watermark): void {
     if (this.log.lastIndex() < index) {
       throw new DamageError(`the log ends at ${this.log.lastIndex()}, but ${index} was promised`);
     }

@@ -11,7 +11,7 @@ import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/
 import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
 import { flagsOf, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
-import { ownTrackerDir, ownTrackerInfo } from '../../codec/system/base/places.ts';
+import { ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { joinUnits, parseRate } from '../../codec/text/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from '../node/base/settings.ts';
 import type { TrackerRelaySettings } from '../relay/start.ts';
@@ -85,12 +85,12 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
   const named = settings.get('tracker-info');
   const isOwn = named === undefined && settings.get('tracker-number') === undefined;
   const ownDir = settings.get('data-dir') ?? resolve(ownTrackerDir(env));
-  const trackerInfoFile = isOwn ? ownTrackerInfo(ownDir) : named;
+  const trackerInfoFile = isOwn ? ownTrackerInfoPath(ownDir) : named;
   const shownNumber = isOwn ? '1' : settings.get('tracker-number');
   if (trackerInfoFile === undefined || shownNumber === undefined) {
     throw usage('A tracker info file and a tracker number are needed, or neither for a single tracker');
   }
-  const number = parseNumber(shownNumber);
+  const number = parseTrackerNumber(shownNumber);
   const listen = settings.get('listen');
   const metricsPort = settings.get('metrics-port');
   const retain = settings.get('retain-events');
@@ -131,10 +131,10 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
 
 function restartArgs(settings: Settings<keyof typeof OPTIONS>, namesConfig: boolean): string[] {
   const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
-  const told = names.filter((name) => ['flag', 'environment'].includes(settings.from(name)));
+  const explicit = names.filter((name) => ['flag', 'environment'].includes(settings.from(name)));
   const isPositional = (name: keyof typeof OPTIONS) => 'positional' in OPTIONS[name];
-  const positionals = told.some(isPositional) ? names.filter(isPositional).map((name) => settings.get(name)!) : [];
-  const flags = told.flatMap((name) => {
+  const positionals = explicit.some(isPositional) ? names.filter(isPositional).map((name) => settings.get(name)!) : [];
+  const flags = explicit.flatMap((name) => {
     if (isPositional(name)) return [];
     if (OPTIONS[name].kind === 'switch') return settings.isOn(name) ? [`--${name}`] : [];
     return [`--${name}`, settings.get(name)!];
@@ -162,7 +162,7 @@ export function parseRegistration(text: string | undefined): Registration | null
 }
 
 /** Parses a tracker number. @throws MtError INVALID_ARGUMENT */
-export function parseNumber(text: string): number {
+export function parseTrackerNumber(text: string): number {
   const number = /^\d{1,9}$/.test(text) ? Number(text) : 0;
   if (number >= 1) return number;
   throw new MtError(

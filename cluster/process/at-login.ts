@@ -1,7 +1,7 @@
 // mt-trackerd --at-login and --no-at-login: installs or removes the entry that starts this tracker when its user logs
 // in.
 
-import { IS_SINGLE } from '../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import { ownTrackerDir } from '../../codec/system/base/places.ts';
 import {
   autostartName,
@@ -13,7 +13,7 @@ import type { TrackerArguments } from './arguments.ts';
 
 /** Installs the autostart entry. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT */
 export function startAtLogin(args: TrackerArguments, env: NodeJS.ProcessEnv): void {
-  const words = [...(IS_SINGLE ? ['trackerd'] : []), ...args.restartArgs];
+  const words = [...(IS_SINGLE_EXECUTABLE ? ['trackerd'] : []), ...args.restartArgs];
   const { place, warning } = installAutostart(
     { name: nameOf(args, env), description: 'mini-torrent tracker', args: words, forks: false },
     env,

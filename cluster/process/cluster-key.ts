@@ -19,7 +19,7 @@ import { MtError } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { howToClose, isKeyOpenToOthers, makePrivateFile } from '../../codec/system/files/private.ts';
+import { makePrivateCommand, isKeyOpenToOthers, makePrivateFile } from '../../codec/system/files/private.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 import { type ClusterKey, clusterKeyOf } from '../node/transport/tls.ts';
 import { hasData, readLastStart } from './last-start.ts';
@@ -157,7 +157,7 @@ export function readKeyFile(path: string): string | null {
       throw new MtError(
         'PERMISSION',
         `Other users of this computer can read the cluster key ${path}`,
-        `Run: ${howToClose(path)}`,
+        `Run: ${makePrivateCommand(path)}`,
       );
     }
     return decodeText(readFileSync(path));

@@ -1,7 +1,7 @@
 // Opens and locks a tracker's data directory. If another tracker uses it, the error explains how to start a second one.
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { holdPrivateDir } from '../../codec/service/private-dir.ts';
+import { lockPrivateDir } from '../../codec/service/private-dir.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { DATABASE_FILE } from '../persistence/store.ts';
@@ -22,7 +22,7 @@ export function lockDataDir(args: Place, trackerCount: number): () => void {
   const { dataDir } = args;
   let release: (() => void) | null;
   try {
-    release = holdPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
+    release = lockPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
   } catch (cause) {
     throw isMtError(cause) ? cause : fileError(cause, `The data directory ${dataDir} cannot be used`);
   }

@@ -8,7 +8,7 @@ import { isLoopback, isWildcard, type TrackerInfo } from '../../codec/auth/track
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { knownTrackers } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
@@ -50,7 +50,7 @@ export function writeOwnInfo(
   const { host, port } = addresses[0]!;
   // Daemons beside the tracker find it also when this computer has another address, or no network.
   const beside = isLoopback(host) ? [] : [{ host: '127.0.0.1', port }];
-  writeInfo(knownTrackers(env), [...addresses, ...beside], fingerprint);
+  writeInfo(defaultTrackerInfoPath(env), [...addresses, ...beside], fingerprint);
   writeInfo(path, addresses, fingerprint);
 }
 
@@ -61,7 +61,7 @@ export function writeOwnInfo(
 export function noteLocalAddress(info: TrackerInfo, bound: Address, env: NodeJS.ProcessEnv): void {
   const local = isWildcard(bound.host) ? { host: '127.0.0.1', port: bound.port } : bound;
   const others = info.addresses.filter((address) => formatAddress(address) !== formatAddress(local));
-  writeInfo(knownTrackers(env), [...others, local], ...info.keyFingerprints);
+  writeInfo(defaultTrackerInfoPath(env), [...others, local], ...info.keyFingerprints);
 }
 
 function writeInfo(path: string, addresses: readonly Address[], ...fingerprints: string[]): void {
@@ -78,14 +78,14 @@ function writeInfo(path: string, addresses: readonly Address[], ...fingerprints:
 /**
  * Returns the wildcard address to listen on, since this computer's address may change, and local daemons use loopback.
  */
-export async function everywhere({ addresses }: TrackerInfo): Promise<Address> {
+export async function wildcardAddress({ addresses }: TrackerInfo): Promise<Address> {
   const dualStack = { host: '::', port: addresses[0]!.port };
   // IPv6 may be turned off.
   return (await isFree(dualStack)) ? dualStack : { ...dualStack, host: ANY_HOST };
 }
 
 /** Returns the instructions for a new tracker: the next steps, and how to add two more. */
-export function whatNext(
+export function nextStepsText(
   { trackerInfoFile, clusterKey, atLogin }: TrackerArguments,
   { addresses }: TrackerInfo,
   hasGroups: boolean,

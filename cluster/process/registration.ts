@@ -1,7 +1,7 @@
 // Applies `--registration` at a start, and warns the supervisor of `mt server` while anybody may create an account,
 // or a password alone logs in.
 import type { Registration } from '../../codec/cluster/admin-api.ts';
-import { tellSupervisor } from '../../codec/service/supervised.ts';
+import { reportToSupervisor } from '../../codec/service/supervised.ts';
 import type { RaftEngine } from '../node/replication/raft-engine.ts';
 import { setRegistration } from '../node/server/admin-server.ts';
 import type { StateEvent } from '../state/log/types.ts';
@@ -33,9 +33,9 @@ export function reportRegistrationChanges(events: readonly StateEvent[]): void {
 }
 
 function report(isByInvitation: boolean): void {
-  tellSupervisor({ warnings: { OPEN_REGISTRATION: isByInvitation ? null : WARNING } });
+  reportToSupervisor({ warnings: { OPEN_REGISTRATION: isByInvitation ? null : WARNING } });
 }
 
 function reportFactorPolicy(isRequired: boolean): void {
-  tellSupervisor({ warnings: { PASSWORD_ONLY: isRequired ? null : PASSWORD_ONLY } });
+  reportToSupervisor({ warnings: { PASSWORD_ONLY: isRequired ? null : PASSWORD_ONLY } });
 }

@@ -4,14 +4,14 @@
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
-import { askOwnSupervisor, tellSupervisor } from '../../codec/service/supervised.ts';
+import { requestFromSupervisor, reportToSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
 import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import { isSuspended } from '../state/access/operator.ts';
 import type { StateEvent } from '../state/log/types.ts';
 import type { State } from '../state/model/state.ts';
-import { storedOf } from '../state/queries/store-queries.ts';
+import { storeStatusOf } from '../state/queries/store-queries.ts';
 
 /**
  * The events that make a backup due. Restoring an earlier backup would bring back revoked access, or lock out new
@@ -73,7 +73,7 @@ const NO_OPERATOR =
  */
 export class StateReporter {
   readonly #state: () => State | undefined;
-  #told = '';
+  #lastReport = '';
   #isDue = false;
 
   constructor(state: () => State | undefined) {
@@ -92,26 +92,26 @@ export class StateReporter {
     if (state === undefined) return;
     const team_groups = { on: [] as string[], waiting: [] as string[] };
     for (const group of state.groupsInOrder.values()) {
-      const stored = storedOf(state, group);
+      const stored = storeStatusOf(state, group);
       if (stored && stored !== 'off' && team_groups[stored].length < TEAM_GROUPS_REPORTED_MAX)
         team_groups[stored].push(group.id);
     }
     const hasOperator = state.operators.all().some(({ user }) => !isSuspended(state, user));
     const report = { team_groups, warnings: { NO_OPERATOR: hasOperator ? null : NO_OPERATOR } };
     const text = JSON.stringify(report);
-    if (text !== this.#told) tellSupervisor(report);
-    this.#told = text;
+    if (text !== this.#lastReport) reportToSupervisor(report);
+    this.#lastReport = text;
   }
 }
 
 /** Returns the tracker's extra configuration under `mt server`. @param listen the tracker's address. */
-export function asServer(
+export function supervisedConfig(
   listen: Address,
 ): Pick<TrackerConfig, 'onEvents' | 'otherAddresses' | 'tunnelDirectory' | 'health'> {
   const hasTunnel = offersTunnel(listen, process.env);
   return {
     onEvents: reportAccessChanges,
-    health: new ServerHealth(() => askOwnSupervisor('health')),
+    health: new ServerHealth(() => requestFromSupervisor('health')),
     otherAddresses: (gatewayUrl) => publicAddresses(listen, gatewayUrl, hasTunnel),
     tunnelDirectory: hasTunnel ? ownServerDir(process.env) : null,
   };
@@ -126,7 +126,7 @@ export function offersTunnel(listen: Address, env: NodeJS.ProcessEnv): boolean {
 }
 
 function reportAccessChanges(events: readonly StateEvent[]): void {
-  if (events.some(changesAccess)) tellSupervisor({ access_changed: true });
+  if (events.some(changesAccess)) reportToSupervisor({ access_changed: true });
 }
 
 /**

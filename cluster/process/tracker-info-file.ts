@@ -1,7 +1,7 @@
 // Reads the tracker file that a user names, and appends the trackers that were added since it was written.
 import { fsyncSync, ftruncateSync, readFileSync, writeSync } from 'node:fs';
 import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
-import type { TrackerAt } from '../../codec/cluster/tracker-channel.ts';
+import type { NumberedTracker } from '../../codec/cluster/tracker-channel.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
@@ -28,7 +28,7 @@ export function readTrackerInfo(path: string, shown: string): TrackerInfo {
  * @param roster every tracker that the cluster has had, by number. Removed ones keep their line, since the order gives the numbers.
  * @returns whether it appended anything, or a warning.
  */
-export function extendTrackerInfo(path: string, roster: readonly TrackerAt[]): boolean | string {
+export function extendTrackerInfo(path: string, roster: readonly NumberedTracker[]): boolean | string {
   try {
     const bytes = readFileSync(path);
     const text = decodeText(bytes);

@@ -45,7 +45,7 @@ import {
   onRequestVote,
   onRequestVoteReply,
   onTimeoutNow,
-  suspect,
+  suspectLeader,
   tickElection,
 } from './election.ts';
 import { onAppend, onHeartbeat, onInstallSnapshot, retryHeldSnapshot } from './follower.ts';
@@ -53,7 +53,7 @@ import { invariant } from './invariant.ts';
 import type { Message } from './messages.ts';
 import { changeMembership, propose } from './proposals.ts';
 import { majority } from './quorum.ts';
-import { askLeader, onRead, onReadReply, onReadRequest, runReadRounds, tickAskedReads } from './reads.ts';
+import { forwardReads, onRead, onReadReply, onReadRequest, runReadRounds, tickForwardedReads } from './reads.ts';
 import {
   advanceCommit,
   onAppendReply,
@@ -62,7 +62,7 @@ import {
   replicate,
   tickLeader,
 } from './replication.ts';
-import { becomeFollower, bestTransferee, relinquish } from './roles.ts';
+import { becomeFollower, bestTransferee, relinquishLeadership } from './roles.ts';
 import { onSnapshotSent } from './snapshot.ts';
 import { RaftState } from './state.ts';
 import { statusOf } from './status.ts';
@@ -171,7 +171,7 @@ function take(s: RaftState, input: Input): void {
     case 'snapshot_sent':
       return onSnapshotSent(s, input.to, input.index, input.ok);
     case 'unreachable':
-      suspect(s, input.node);
+      suspectLeader(s, input.node);
       return onPeerUnreachable(s, input.node);
     case 'busy':
       return onBusy(s, input.node);
@@ -204,13 +204,13 @@ function handOverWhenFull(s: RaftState): void {
   });
   const isElectable =
     transferee !== null && transferee.match >= s.commit && electors.length >= majority(s.membership.voters.length);
-  if (isElectable) relinquish(s, 'disk full');
+  if (isElectable) relinquishLeadership(s, 'disk full');
 }
 
 function tick(s: RaftState): void {
   s.now++;
   if (s.role !== 'leader') {
-    tickAskedReads(s);
+    tickForwardedReads(s);
     tickElection(s);
   } else {
     tickTransfer(s);
@@ -268,7 +268,7 @@ function onPersisted(s: RaftState, writeId: number): void {
   while (s.writes.length > 0 && s.writes[0]!.id <= writeId) {
     const write = s.writes.shift()!;
     durable = write.hardState;
-    s.log.persisted(write.mark);
+    s.log.persisted(write.watermark);
     if (write.snapshot !== null) s.applied = Math.max(s.applied, write.snapshot.index);
   }
   if (durable !== null) countOwnVote(s, durable);
@@ -288,9 +288,9 @@ function settle(s: RaftState): void {
     runTransfer(s);
     replicate(s);
     // Step down only once the change is committed and the commit index was sent (thesis §4.2.2, scenario 27).
-    if (!s.isVoter && s.memberships.currentIndex <= s.commit) relinquish(s, 'no longer a voter');
+    if (!s.isVoter && s.memberships.currentIndex <= s.commit) relinquishLeadership(s, 'no longer a voter');
   } else {
-    askLeader(s);
+    forwardReads(s);
   }
 }
 
@@ -304,7 +304,7 @@ function takeWrite(s: RaftState): Write | null {
   s.emittedHardState = hardState;
   s.unwrittenSnapshot = null;
   s.lastWriteId++;
-  s.writes.push({ id: s.lastWriteId, mark: s.log.mark(), hardState, snapshot });
+  s.writes.push({ id: s.lastWriteId, watermark: s.log.watermark(), hardState, snapshot });
   return { id: s.lastWriteId, hardState: changed ? hardState : null, snapshot, truncateFrom, append };
 }
 

@@ -41,7 +41,7 @@ export function onTimeoutNow(s: RaftState): void {
  * Shortens the election timeout if the connection to the leader broke. The pre-vote fails while the others still
  * receive that leader's heartbeats, so one bad connection changes nothing (scenario 5).
  */
-export function suspect(s: RaftState, node: NodeId): void {
+export function suspectLeader(s: RaftState, node: NodeId): void {
   if (s.role !== 'follower' || s.leader !== node || s.leaderSuspected) return;
   s.leaderSuspected = true;
   const soon = s.silentTicks + 1 + s.random.below(SUSPECT_HEARTBEATS * s.config.heartbeatTicks);
@@ -59,7 +59,7 @@ export function onBusy(s: RaftState, node: NodeId): void {
 }
 
 function isElectable(s: RaftState): boolean {
-  return s.mayStand && s.isFit && s.heldSnapshot === null;
+  return s.mayCampaign && s.isFit && s.heldSnapshot === null;
 }
 
 function campaign(s: RaftState, transfer: boolean): void {
@@ -92,7 +92,7 @@ function requestVotes(s: RaftState, transfer: boolean): void {
  */
 export function onRequestVote(s: RaftState, m: RequestVote): void {
   if (m.pre) {
-    answerPreVote(s, m);
+    onPreVote(s, m);
     return;
   }
   if (m.term > s.term) {
@@ -108,7 +108,7 @@ export function onRequestVote(s: RaftState, m: RequestVote): void {
   s.out.sendAfterDurable.push(voteReply(s, m, granted));
 }
 
-function answerPreVote(s: RaftState, m: RequestVote): void {
+function onPreVote(s: RaftState, m: RequestVote): void {
   let granted = m.term > s.term && !s.diskFull && !hasLease(s) && isUpToDate(s, m);
   if (granted && s.role === 'pre_candidate') {
     // Two simultaneous pre-candidates would split the vote, so with equal logs the greater id goes first.
@@ -138,8 +138,8 @@ function isUpToDate(s: RaftState, m: RequestVote): boolean {
 
 /** Counts a vote. Terms are already compared, so the reply belongs to this term or to a pre-vote. */
 export function onRequestVoteReply(s: RaftState, m: RequestVoteReply): void {
-  const asked = m.pre ? s.role === 'pre_candidate' : s.role === 'candidate';
-  if (!asked || s.votes.has(m.from)) return;
+  const isExpected = m.pre ? s.role === 'pre_candidate' : s.role === 'candidate';
+  if (!isExpected || s.votes.has(m.from)) return;
   if (m.pre && m.granted && m.term !== s.term + 1) return;
   s.votes.set(m.from, m.granted);
   countVotes(s);

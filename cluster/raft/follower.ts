@@ -10,7 +10,7 @@ import type { RaftState } from './state.ts';
 import type { Entry, Index, NodeId } from './types.ts';
 
 /** Follows this term's leader, and resets the election timer. */
-function heedLeader(s: RaftState, leader: NodeId): void {
+function followLeader(s: RaftState, leader: NodeId): void {
   invariant(s.role !== 'leader', `${leader} and ${s.id} both lead term ${s.term}`);
   invariant(s.leader === null || s.leader === leader, `${leader} and ${s.leader} both lead term ${s.term}`);
   if (s.role !== 'follower' || s.leader !== leader || s.leaderSuspected) {
@@ -20,7 +20,7 @@ function heedLeader(s: RaftState, leader: NodeId): void {
 }
 
 export function onHeartbeat(s: RaftState, m: Heartbeat): void {
-  heedLeader(s, m.from);
+  followLeader(s, m.from);
   // Sent at once, since it promises nothing durable.
   s.out.sendNow.push({
     type: 'heartbeat_reply',
@@ -35,7 +35,7 @@ export function onHeartbeat(s: RaftState, m: Heartbeat): void {
 }
 
 export function onAppend(s: RaftState, m: Append): void {
-  heedLeader(s, m.from);
+  followLeader(s, m.from);
   // Soon replaced by the snapshot: a refusal now would have it sent again.
   if (s.heldSnapshot !== null) return;
   if (m.prevIndex >= s.commit && s.log.term(m.prevIndex) !== m.prevTerm) {
@@ -116,7 +116,7 @@ function acknowledge(s: RaftState, to: NodeId, index: Index): void {
 
 /** Handles a snapshot that the driver has fully received and verified (scenarios 20 to 22). */
 export function onInstallSnapshot(s: RaftState, m: InstallSnapshot): void {
-  heedLeader(s, m.from);
+  followLeader(s, m.from);
   considerSnapshot(s, m);
 }
 

@@ -18,7 +18,7 @@ import type { Entry, Index, LogReader, SnapshotMeta, Term } from './types.ts';
 const ENTRY_OVERHEAD_BYTES = 128;
 
 /** The log position at which a write ended, to be handed back when it is durable. */
-export interface WriteMark {
+export interface WriteWatermark {
   readonly epoch: number;
   readonly index: Index;
   readonly term: Term;
@@ -141,16 +141,16 @@ export class RaftLog {
     return { truncateFrom, append };
   }
 
-  mark(): WriteMark {
+  watermark(): WriteWatermark {
     return { epoch: this.#epoch, index: this.last, term: this.lastTerm };
   }
 
   /** Records that a write is durable. It is ignored if the log was truncated since, which a later write covers. */
-  persisted(mark: WriteMark): void {
-    if (mark.epoch !== this.#epoch) return;
-    const term = this.term(mark.index);
-    invariant(term === mark.term, `write ended at ${mark.index}@${mark.term}, the log has term ${term} there`);
-    this.stable = Math.max(this.stable, mark.index);
+  persisted(watermark: WriteWatermark): void {
+    if (watermark.epoch !== this.#epoch) return;
+    const term = this.term(watermark.index);
+    invariant(term === watermark.term, `write ended at ${watermark.index}@${watermark.term}, the log has term ${term} there`);
+    this.stable = Math.max(this.stable, watermark.index);
     this.#trimCache();
   }
 

@@ -27,7 +27,7 @@ export class Progress {
   /** probe: an append is under way. Cleared by its reply, or by a heartbeat's, which shows that the append was lost. */
   probeSent = false;
   /** The commit index in the newest append to this member. */
-  toldCommit: Index = 0;
+  sentCommit: Index = 0;
   /** The member's boot counter; 0 until its first reply in this term. */
   boot = 0;
   /** Tick of the last reply. */

@@ -13,13 +13,13 @@ const PROMOTE_LAG_MAX = 1_000;
 
 export function propose(s: RaftState, proposals: readonly Proposal[]): void {
   for (const { ref, data, sizeBytes } of proposals) {
-    const reason = refusal(s, sizeBytes);
+    const reason = refusalReason(s, sizeBytes);
     if (reason !== null) s.out.refuse(ref, reason);
     else append(s, ref, 'command', data, sizeBytes);
   }
 }
 
-function refusal(s: RaftState, sizeBytes: number): RefusalReason | null {
+function refusalReason(s: RaftState, sizeBytes: number): RefusalReason | null {
   if (s.diskFull) return 'disk_full';
   if (s.role !== 'leader') return 'not_leader';
   if (s.transfer !== null) return 'transferring';
@@ -43,7 +43,7 @@ function append(s: RaftState, ref: Ref, kind: EntryKind, data: Uint8Array, sizeB
  */
 export function changeMembership(s: RaftState, ref: Ref, change: MembershipChange): void {
   const next = applyChange(s.membership, change);
-  const reason = refusal(s, 0) ?? (next === null ? 'invalid_change' : changeRefusal(s, change));
+  const reason = refusalReason(s, 0) ?? (next === null ? 'invalid_change' : changeRefusal(s, change));
   if (reason !== null || next === null) {
     s.out.refuse(ref, reason ?? 'invalid_change');
     return;

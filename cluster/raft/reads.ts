@@ -20,7 +20,7 @@ export function onRead(s: RaftState, ref: Ref): void {
     else s.waitingReads.push({ ref });
   } else if (s.leader === null) {
     s.out.refuseRead(ref, 'not_leader');
-  } else if (s.unsentReads.length >= s.config.pendingReadsMax || s.askedReads.size >= s.config.pendingReadsMax) {
+  } else if (s.unsentReads.length >= s.config.pendingReadsMax || s.forwardedReads.size >= s.config.pendingReadsMax) {
     s.out.refuseRead(ref, 'overloaded');
   } else {
     s.unsentReads.push(ref);
@@ -44,29 +44,29 @@ function sendReadReply(s: RaftState, read: { from: NodeId; boot: number; id: num
 
 export function onReadReply(s: RaftState, m: ReadReply): void {
   if (m.boot !== s.config.boot) return;
-  const asked = s.askedReads.get(m.id);
-  if (asked === undefined) return;
-  s.askedReads.delete(m.id);
-  for (const ref of asked.refs) {
+  const forwarded = s.forwardedReads.get(m.id);
+  if (forwarded === undefined) return;
+  s.forwardedReads.delete(m.id);
+  for (const ref of forwarded.refs) {
     if (m.index === null) s.out.refuseRead(ref, 'read_lost');
     else s.out.reads.push({ ref, index: m.index });
   }
 }
 
 /** Times out forwarded reads, since a request or its reply may be lost. Runs on each tick of a non-leader. */
-export function tickAskedReads(s: RaftState): void {
-  for (const [id, { refs, atTick }] of s.askedReads) {
+export function tickForwardedReads(s: RaftState): void {
+  for (const [id, { refs, atTick }] of s.forwardedReads) {
     if (s.now - atTick < s.electionTicks) break;
-    s.askedReads.delete(id);
+    s.forwardedReads.delete(id);
     for (const ref of refs) s.out.refuseRead(ref, 'read_lost');
   }
 }
 
 /** Forwards all reads of this step to the leader as one request. */
-export function askLeader(s: RaftState): void {
+export function forwardReads(s: RaftState): void {
   if (s.unsentReads.length === 0 || s.leader === null || s.role === 'leader') return;
   const id = ++s.lastReadId;
-  s.askedReads.set(id, { refs: s.unsentReads, atTick: s.now });
+  s.forwardedReads.set(id, { refs: s.unsentReads, atTick: s.now });
   s.unsentReads = [];
   s.out.sendNow.push({ type: 'read_request', from: s.id, to: s.leader, term: s.term, boot: s.config.boot, id });
 }
@@ -86,11 +86,11 @@ export function runReadRounds(s: RaftState): void {
   );
   while (s.rounds.length > 0 && s.rounds[0]!.round <= confirmed) {
     const { index, reads } = s.rounds.shift()!;
-    for (const read of reads) answer(s, read, index);
+    for (const read of reads) completeRead(s, read, index);
   }
 }
 
-function answer(s: RaftState, read: WaitingRead, index: Index): void {
+function completeRead(s: RaftState, read: WaitingRead, index: Index): void {
   if ('ref' in read) s.out.reads.push({ ref: read.ref, index });
   else sendReadReply(s, read, index);
 }

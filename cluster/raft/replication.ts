@@ -21,17 +21,17 @@ export function tickLeader(s: RaftState): void {
     sendHeartbeats(s);
     for (const peer of s.peers.values()) watchSnapshot(s, peer);
   }
-  if (!hearsQuorum(s)) becomeFollower(s, s.term, null, 'heard from no majority for an election timeout');
+  if (!isQuorumActive(s)) becomeFollower(s, s.term, null, 'heard from no majority for an election timeout');
 }
 
 /** Reports whether a majority of the voters was active within the election timeout (scenario 8). */
-function hearsQuorum(s: RaftState): boolean {
-  const heard = reachedByMajority(s.membership.voters, (id) => {
+function isQuorumActive(s: RaftState): boolean {
+  const active = reachedByMajority(s.membership.voters, (id) => {
     if (id === s.id) return 1;
     const peer = s.peers.get(id);
     return peer !== undefined && s.isActive(peer) ? 1 : 0;
   });
-  return heard === 1;
+  return active === 1;
 }
 
 /** Sends each peer the entries that its window allows, and the commit index if that has not been sent yet. */
@@ -40,7 +40,7 @@ export function replicate(s: RaftState): void {
     while (!peer.paused && (peer.state === 'probe' || peer.next <= s.log.last)) {
       if (!sendNext(s, peer)) break;
     }
-    if (peer.state === 'replicate' && peer.toldCommit < s.commit) sendEmptyAppend(s, peer, peer.next - 1);
+    if (peer.state === 'replicate' && peer.sentCommit < s.commit) sendEmptyAppend(s, peer, peer.next - 1);
   }
 }
 
@@ -62,7 +62,7 @@ function sendNext(s: RaftState, peer: Progress): boolean {
 }
 
 export function onAppendReply(s: RaftState, m: AppendReply): void {
-  const peer = hear(s, m);
+  const peer = recordContact(s, m);
   if (peer === null) return;
   if (m.ok) onAccepted(s, peer, m.index);
   else onRefused(s, peer, m);
@@ -97,14 +97,14 @@ function onRefused(s: RaftState, peer: Progress, m: AppendReply): void {
 }
 
 export function onHeartbeatReply(s: RaftState, m: HeartbeatReply): void {
-  const peer = hear(s, m);
+  const peer = recordContact(s, m);
   if (peer === null) return;
   peer.fit = m.fit;
   peer.round = Math.max(peer.round, Math.min(m.round, s.round));
   if (peer.state === 'probe') peer.probeSent = false;
   // An append may have been lost, which would block the window. Check that the logs match where expected.
   if (peer.state === 'replicate' && peer.match < s.log.last) sendEmptyAppend(s, peer, peer.next - 1);
-  else if (m.commit < Math.min(s.commit, peer.match)) peer.toldCommit = Math.min(peer.toldCommit, m.commit);
+  else if (m.commit < Math.min(s.commit, peer.match)) peer.sentCommit = Math.min(peer.sentCommit, m.commit);
 }
 
 /** Falls back to probing, since the appends in flight are probably lost. A snapshot stream reports its own failure. */
@@ -117,7 +117,7 @@ export function onPeerUnreachable(s: RaftState, node: NodeId): void {
  * Records contact with a reply's sender and returns its progress. Returns null if the sender is not a peer, or the
  * reply is from an earlier boot (scenario 16).
  */
-function hear(s: RaftState, m: AppendReply | HeartbeatReply): Progress | null {
+function recordContact(s: RaftState, m: AppendReply | HeartbeatReply): Progress | null {
   const peer = s.peers.get(m.from);
   if (peer === undefined || m.boot < peer.boot) return null;
   peer.contactTick = s.now;

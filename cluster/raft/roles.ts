@@ -14,14 +14,14 @@ const NO_DATA = new Uint8Array(0);
  */
 export function becomeFollower(s: RaftState, term: Term, leader: NodeId | null, reason: string): void {
   invariant(term >= s.term, `term would fall from ${s.term} to ${term}`);
-  if (s.role === 'leader') abdicate(s, reason);
+  if (s.role === 'leader') clearLeaderState(s, reason);
   if (term > s.term) {
     s.term = term;
     s.vote = null;
   }
   const wasFollower = s.role === 'follower';
   s.role = 'follower';
-  if (leader !== s.leader) loseAskedReads(s);
+  if (leader !== s.leader) failForwardedReads(s);
   s.leader = leader;
   s.votes.clear();
   if (wasFollower && leader === null) return;
@@ -44,8 +44,8 @@ export function becomeCandidate(s: RaftState): void {
 
 function beginCampaign(s: RaftState, role: 'pre_candidate' | 'candidate'): void {
   invariant(s.role !== 'leader', 'a leader campaigns');
-  invariant(s.mayStand, `${s.id} campaigns without a right to vote`);
-  loseAskedReads(s);
+  invariant(s.mayCampaign, `${s.id} campaigns without a right to vote`);
+  failForwardedReads(s);
   s.role = role;
   s.leader = null;
   s.leaderSuspected = false;
@@ -81,7 +81,7 @@ export function syncPeers(s: RaftState): void {
  * Steps down, and sends `timeout_now` to the best transferee, if any. The term is unchanged and nothing is written, so
  * this works with a failed disk.
  */
-export function relinquish(s: RaftState, reason: string): void {
+export function relinquishLeadership(s: RaftState, reason: string): void {
   const transferee = bestTransferee(s);
   if (transferee !== null) s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: transferee.id, term: s.term });
   becomeFollower(s, s.term, null, reason);
@@ -97,14 +97,14 @@ export function bestTransferee(s: RaftState): Progress | null {
   return best;
 }
 
-function abdicate(s: RaftState, reason: string): void {
+function clearLeaderState(s: RaftState, reason: string): void {
   s.out.reason = reason;
   // These proposals may still commit under the next leader, so they must not be reported as failed (scenario 8).
   for (const { ref } of s.pending) s.out.unknown.push(ref);
   s.pending = [];
   if (s.transfer !== null) {
-    const { ref, to, told } = s.transfer;
-    s.out.transfer = { ref, to, outcome: told ? 'done' : 'aborted' };
+    const { ref, to, timeoutNowSent } = s.transfer;
+    s.out.transfer = { ref, to, outcome: timeoutNowSent ? 'done' : 'aborted' };
     s.transfer = null;
   }
   for (const read of [...s.waitingReads, ...s.rounds.flatMap((round) => round.reads)]) {
@@ -116,9 +116,9 @@ function abdicate(s: RaftState, reason: string): void {
   s.peers.clear();
 }
 
-function loseAskedReads(s: RaftState): void {
+function failForwardedReads(s: RaftState): void {
   for (const ref of s.unsentReads) s.out.refuseRead(ref, 'read_lost');
-  for (const { refs } of s.askedReads.values()) for (const ref of refs) s.out.refuseRead(ref, 'read_lost');
+  for (const { refs } of s.forwardedReads.values()) for (const ref of refs) s.out.refuseRead(ref, 'read_lost');
   s.unsentReads = [];
-  s.askedReads.clear();
+  s.forwardedReads.clear();
 }

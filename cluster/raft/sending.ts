@@ -24,7 +24,7 @@ export function sendEmptyAppend(s: RaftState, peer: Progress, prevIndex: Index):
 
 /** Sends the entries that follow `prevIndex`, whose term must be known. */
 export function sendAppend(s: RaftState, peer: Progress, prevIndex: Index, entries: readonly Entry[]): void {
-  peer.toldCommit = s.commit;
+  peer.sentCommit = s.commit;
   s.out.sendNow.push({
     type: 'append',
     from: s.id,

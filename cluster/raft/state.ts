@@ -4,7 +4,7 @@
  */
 import { checkConfig } from './config.ts';
 import { invariant } from './invariant.ts';
-import { RaftLog, type WriteMark } from './log.ts';
+import { RaftLog, type WriteWatermark } from './log.ts';
 import { MembershipHistory } from './membership.ts';
 import type { InstallSnapshot } from './messages.ts';
 import { Progress } from './progress.ts';
@@ -32,7 +32,7 @@ export class RaftStartError extends Error {
 /** A write that was handed out and is not durable yet. */
 interface PendingWrite {
   readonly id: number;
-  readonly mark: WriteMark;
+  readonly watermark: WriteWatermark;
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta | null;
 }
@@ -51,7 +51,7 @@ export interface Transfer {
   readonly ref: Ref;
   readonly to: NodeId;
   readonly startTick: number;
-  told: boolean;
+  timeoutNowSent: boolean;
 }
 
 export class RaftState {
@@ -104,7 +104,7 @@ export class RaftState {
 
   /** Non-leaders only: reads to forward to the leader with the next output. */
   unsentReads: Ref[] = [];
-  readonly askedReads = new Map<number, { readonly refs: readonly Ref[]; readonly atTick: number }>();
+  readonly forwardedReads = new Map<number, { readonly refs: readonly Ref[]; readonly atTick: number }>();
   lastReadId = 0;
 
   writes: PendingWrite[] = [];
@@ -149,7 +149,7 @@ export class RaftState {
    * Whether this node may campaign. It still may while its removal is uncommitted: if no other node has that entry, the
    * others, with their shorter logs, could not elect a leader without it (thesis §4.2.2).
    */
-  get mayStand(): boolean {
+  get mayCampaign(): boolean {
     return this.memberships.hasVoter(this.id);
   }
 

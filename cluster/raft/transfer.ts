@@ -26,7 +26,7 @@ export function beginTransfer(s: RaftState, ref: Ref, wanted: NodeId | null): vo
     s.out.refuse(ref, 'behind');
     return;
   }
-  s.transfer = { ref, to: transferee.id, startTick: s.now, told: false };
+  s.transfer = { ref, to: transferee.id, startTick: s.now, timeoutNowSent: false };
 }
 
 function abortTransfer(s: RaftState, outcome: 'aborted' | 'timeout'): void {
@@ -42,13 +42,13 @@ export function tickTransfer(s: RaftState): void {
 /** Sends `timeout_now` to the transferee once it has the whole log and every entry is committed. */
 export function runTransfer(s: RaftState): void {
   const transfer = s.transfer;
-  if (transfer === null || transfer.told) return;
+  if (transfer === null || transfer.timeoutNowSent) return;
   const transferee = s.peers.get(transfer.to);
   if (transferee === undefined || !s.membership.voters.includes(transferee.id)) {
     abortTransfer(s, 'aborted');
     return;
   }
   if (transferee.match < s.log.last || s.commit < s.log.last) return;
-  transfer.told = true;
+  transfer.timeoutNowSent = true;
   s.out.sendNow.push({ type: 'timeout_now', from: s.id, to: transferee.id, term: s.term });
 }

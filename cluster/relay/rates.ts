@@ -28,7 +28,7 @@ function isOpen(bucket: TokenBucket | null, nowMs: number): boolean {
   return bucket === null || bucket.tokensAt(nowMs) >= 0;
 }
 
-export class Rates {
+export class RelayRateLimiter {
   readonly #all: TokenBucket | null;
   readonly #perUser: number;
   readonly #users = new Map<string, { readonly bucket: TokenBucket | null; readonly queue: Waiting[] }>();

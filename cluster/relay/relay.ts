@@ -3,12 +3,12 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { openPass, readRelayFrame, writeRelayFrame } from '../../codec/auth/relay.ts';
+import { verifyPass, readRelayFrame, writeRelayFrame } from '../../codec/auth/relay.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
-import type { Rates } from './rates.ts';
+import type { RelayRateLimiter } from './rates.ts';
 
 /** The time allowed for presenting a valid pass. */
 const HELLO_MS_MAX = 5_000;
@@ -25,7 +25,7 @@ interface Endpoint {
 
 export interface RelayOptions {
   readonly clusterKeys: readonly KeyObject[];
-  readonly rates: Rates;
+  readonly rates: RelayRateLimiter;
   readonly clock: Pick<ClusterClock, 'nowMs'>;
 }
 
@@ -79,9 +79,9 @@ export class Relay {
       const nonce = Uint8Array.from(randomBytes(32));
       writeRelayFrame(socket, 'challenge', { nonce });
       const shown = await readRelayFrame(socket, 'meet');
-      const { pass, side } = openPass(shown, nonce, this.#options.clusterKeys, this.#options.clock.nowMs());
+      const { pass, side } = verifyPass(shown, nonce, this.#options.clusterKeys, this.#options.clock.nowMs());
       clearTimeout(timer);
-      if (this.#admission.welcome(name)) this.#meet(pass.call, pass.user_id, { socket, side });
+      if (this.#admission.markAuthenticated(name)) this.#meet(pass.call, pass.user_id, { socket, side });
     } catch (error) {
       clearTimeout(timer);
       socket.destroy();

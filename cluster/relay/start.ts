@@ -7,17 +7,17 @@ import type { Address } from '../../codec/ids.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { ClusterKey, OnRelayed } from '../node/transport/tls.ts';
 import { type OfferOptions, offerRelay } from './offers.ts';
-import { Rates } from './rates.ts';
+import { RelayRateLimiter } from './rates.ts';
 import { Relay } from './relay.ts';
 
 /** The offset from a tracker's port to its relay's. Not 1, since trackers on one computer have consecutive ports. */
 const PORT_OFFSET = 100;
 const PORT_MAX = 65_535;
 
-interface RelayParts {
+interface RelayDeps {
   readonly listen: Address;
   readonly key: ClusterKey;
-  readonly rates: Rates;
+  readonly rates: RelayRateLimiter;
   readonly log: Logger;
 }
 
@@ -32,7 +32,7 @@ export interface RunningRelay {
 }
 
 /** Starts a standalone relay. @throws MtError ADDRESS_IN_USE, INVALID_ARGUMENT */
-export async function startRelay({ listen, key, rates, log }: RelayParts): Promise<RunningRelay> {
+export async function startRelay({ listen, key, rates, log }: RelayDeps): Promise<RunningRelay> {
   const { server, offer, close } = makeRelay({ key, rates, log });
   const address = await server.listen(listen);
   return {
@@ -42,7 +42,7 @@ export async function startRelay({ listen, key, rates, log }: RelayParts): Promi
   };
 }
 
-function makeRelay({ key, rates, log }: Omit<RelayParts, 'listen'>) {
+function makeRelay({ key, rates, log }: Omit<RelayDeps, 'listen'>) {
   const clock = new ClusterClock();
   const server = new Relay({ clusterKeys: key.accepted, rates, clock });
   const stop = new AbortController();
@@ -91,9 +91,9 @@ export interface TrackerRelay {
  */
 export async function startTrackerRelay(
   { port, bytesPerS }: TrackerRelaySettings,
-  { listen, key, log }: Omit<RelayParts, 'rates'>,
+  { listen, key, log }: Omit<RelayDeps, 'rates'>,
 ): Promise<TrackerRelay> {
-  const { server, offer, close } = makeRelay({ key, log, rates: new Rates({ all: bytesPerS, perUser: 0 }) });
+  const { server, offer, close } = makeRelay({ key, log, rates: new RelayRateLimiter({ all: bytesPerS, perUser: 0 }) });
   const usual = listen.port > 0 && listen.port + PORT_OFFSET <= PORT_MAX ? listen.port + PORT_OFFSET : 0;
   const own = await server.listen({ host: listen.host, port: port ?? usual }).catch((error: MtError) => {
     if (port === null) return void log.warn({ why: error.message }, 'daemons before 0.6.0 cannot use the relay');
@@ -108,13 +108,13 @@ export async function startTrackerRelay(
       // A router may not loop the tracker's public address back.
       const local = isWildcard(bound.host) ? { host: '127.0.0.1', port: bound.port } : bound;
       const at = () => asOffered({ ...(publicAddress() ?? addresses[number - 1] ?? bound), port: (own ?? bound).port });
-      return offer({ trackers: byNumber(addresses).set(number, local), at, tracker: number });
+      return offer({ trackers: addressesByNumber(addresses).set(number, local), at, tracker: number });
     },
     close,
   };
 }
 
 /** Returns the addresses of a tracker file, keyed by tracker number. */
-export function byNumber(addresses: readonly Address[]): Map<number, Address> {
+export function addressesByNumber(addresses: readonly Address[]): Map<number, Address> {
   return new Map(addresses.map((address, at) => [at + 1, address]));
 }

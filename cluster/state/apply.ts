@@ -6,12 +6,12 @@
 import { MtError } from '../../codec/errors.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import { requireAccess } from './access/access.ts';
-import { admit, forgetIdleClients, registerClient, remember } from './access/clients.ts';
+import { admitRequest, forgetIdleClients, registerClient, recordReply } from './access/clients.ts';
 import { findSession } from './access/guards.ts';
 import { type Rules, Transaction } from './access/transaction.ts';
 import { invariant } from './base/bytes.ts';
 import type { Applied, Command, CommandType, Payloads, Reply, ResultOf } from './log/types.ts';
-import { passTime } from './model/clock.ts';
+import { advanceClocks } from './model/clock.ts';
 import { noManifests } from './model/manifests.ts';
 import type { State } from './model/state.ts';
 import { accountRules } from './rules/accounts/accounts.ts';
@@ -20,7 +20,7 @@ import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
 import { adminRules } from './rules/cluster/admin.ts';
-import { auditRules, nameOfRetired, rememberForAudit } from './rules/cluster/audit.ts';
+import { auditRules, retiringComputerName, recordAuditRows } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';
@@ -40,7 +40,7 @@ import { spoolRules } from './rules/gateway/spools.ts';
 import { additionRules } from './rules/groups/additions.ts';
 import { computerRules } from './rules/groups/computers.ts';
 import { groupRules } from './rules/groups/groups.ts';
-import { rememberEvents } from './rules/groups/history.ts';
+import { recordHistoryEvents } from './rules/groups/history.ts';
 import { ignoreRules } from './rules/groups/ignore-rules.ts';
 import { purgeRules } from './rules/groups/purge.ts';
 import { roleRules } from './rules/groups/roles.ts';
@@ -99,32 +99,32 @@ export function apply(state: State, index: number, command: Command, manifests =
 }
 
 /** Skips a malformed entry (log/gate.ts) and returns the error as its reply. Only the index changes. */
-export function refuse(state: State, index: number, error: MtError): Applied {
+export function refuseEntry(state: State, index: number, error: MtError): Applied {
   advance(state, index);
   return { index, at: state.now, by: null, reply: { ok: false, error: error.toWire() }, events: [], repeated: false };
 }
 
 function applyCommand(state: State, command: Command): Applied {
-  passTime(state, command.at);
+  advanceClocks(state, command.at);
   state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };
   forgetIdleClients(state);
   const tx = new Transaction(state, command.actor);
   // Commands from the cluster or the cluster admin have no exactly-once client, but enter the groups' history as usual.
-  const admission = command.clientId === null ? null : admit(state, command);
+  const admission = command.clientId === null ? null : admitRequest(state, command);
   if (admission?.client === null && !isWrongGuess(state, command))
     return result(tx, admission.reply, admission.repeated);
-  const retiredName = nameOfRetired(state, command);
+  const retiredName = retiringComputerName(state, command);
   const reply = run(tx, command);
   if (reply.ok) {
     revokeUnauthorizedLinks(tx);
     runJobs(tx, command.type === 'expire');
     followLinkTargets(tx);
     revokeUnauthorizedAppPasswords(tx);
-    rememberEvents(tx, command);
+    recordHistoryEvents(tx, command);
     enforceHistoryQuotas(state);
   }
-  rememberForAudit(tx, command, retiredName);
-  if (admission?.client) remember(state, admission.client, command.seq, reply);
+  recordAuditRows(tx, command, retiredName);
+  if (admission?.client) recordReply(state, admission.client, command.seq, reply);
   return command.type === 'reports' ? { ...result(tx, reply), byEvent: tx.causes } : result(tx, reply);
 }
 
@@ -149,11 +149,11 @@ function applyReports(tx: Transaction, { reports }: Payloads['reports']): Result
       at: tx.now,
       payload,
     } as const;
-    const admission = admit(state, command);
+    const admission = admitRequest(state, command);
     if (admission.client === null) return admission.reply;
     const own = new Transaction(state, command.actor);
     const reply = run(own, command);
-    remember(state, admission.client, seq, reply);
+    recordReply(state, admission.client, seq, reply);
     for (const event of own.events) {
       tx.emit(event);
       tx.causes.set(event, own.by!);

@@ -10,7 +10,7 @@ import type { File } from './model/entry.ts';
 import type { Link } from './model/gateway-records.ts';
 import { addressOf } from './model/records.ts';
 import type { State } from './model/state.ts';
-import { type MissingPiecesOf, peerInfo } from './queries/queries.ts';
+import { type ServablePiecesOf, peerInfo } from './queries/queries.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';
@@ -68,7 +68,7 @@ export function isMember(state: State, groupId: string, userId: string): boolean
 }
 
 /** Reports whether the session's user is a member, and its computer is not retired from the group. */
-export function mayUse(state: State, groupId: string, actor: Actor): boolean {
+export function mayUseGroup(state: State, groupId: string, actor: Actor): boolean {
   const group = state.groups.get(groupId);
   const daemon = findSession(state, actor)?.daemon;
   return (
@@ -83,7 +83,7 @@ export function mayUse(state: State, groupId: string, actor: Actor): boolean {
  * Reports whether a ticket's bearer is still logged in on that daemon and a member of the group. A link or an app
  * password counts as a login of its creator.
  */
-export function standingOfBearer(
+export function ticketBearerStatus(
   state: State,
   { user_id, fingerprint, group_id }: Omit<ShareKey, 'file_name'>,
 ): 'valid' | 'logged_out' | 'left' {
@@ -114,11 +114,11 @@ export function isSharer(state: State, { group_id, file_name, user_id, fingerpri
 export function peerOf(
   state: State,
   { group_id, file_name, user_id, fingerprint }: ShareKey,
-  missingPiecesOf?: MissingPiecesOf,
+  servablePiecesOf?: ServablePiecesOf,
 ): PeerInfo | null {
   const file = listedFile(state, group_id, file_name);
   const share = file?.sharers.get({ user: { id: user_id }, fingerprint });
-  return file && share ? peerInfo(file, share, missingPiecesOf) : null;
+  return file && share ? peerInfo(file, share, servablePiecesOf) : null;
 }
 
 function listedFile(state: State, groupId: string, name: string): File | undefined {

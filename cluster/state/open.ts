@@ -6,7 +6,7 @@ import { FAILURE_KINDS } from './model/caller-records.ts';
 import { CONTENT_INDEX } from './model/content-index.ts';
 import { type Head, State } from './model/state.ts';
 import type { Database } from './storage/database.ts';
-import { Found, loadRow, RECORD_LOADERS } from './stored-records.ts';
+import { RecordResolver, loadRow, RECORD_LOADERS } from './stored-records.ts';
 
 export function createState(database: Database): State {
   const state = new State(database);
@@ -27,7 +27,7 @@ export function loadState(database: Database): State {
   if (head.version > RULES_VERSION) throw new UnknownCommandError(`Version ${head.version} of the log's rules`);
   Object.assign(state, head);
   state.directories.lastNumber = lastDirectory;
-  const found = new Found(state);
+  const found = new RecordResolver(state);
   const loaders = new Map(RECORD_LOADERS.map((loader) => [loader.table, loader]));
   state.records.load([...loaders.keys()], (row) => loadRow(found, loaders.get(row[0] as number), row));
   state.orderGroups();

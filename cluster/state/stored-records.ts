@@ -1,43 +1,21 @@
 // Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
 
-import * as v from 'valibot';
-import { LINK_DOUBTS, LINK_LOSSES, linkMakersSchema, linkModeSchema } from '../../codec/tracker/link-api.ts';
+import { linkMakersSchema, linkModeSchema, LINK_TRUST_SUSPENSIONS, LINK_ENTRY_SUSPENSIONS } from '../../codec/tracker/link-api.ts';
 import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rpc.ts';
 import { AppPassword } from './model/app-passwords.ts';
-import { Client, FAILURE_KINDS, Failures, StoredReply } from './model/caller-records.ts';
+import { Client, FAILURE_KINDS, StoredReply, FailureCounter } from './model/caller-records.ts';
 import { oldGroupNumber } from './model/directories.ts';
 import { DisplayName } from './model/display-names.ts';
-import {
-  GATEWAY_SESSION_KINDS,
-  GatewayKeys,
-  GatewayUrl,
-  LastPurge,
-  Link,
-  LinkPolicy,
-} from './model/gateway-records.ts';
+import { GATEWAY_SESSION_KINDS, GatewayKeys, GatewayUrl, LastPurge, Link, LinkPolicy } from './model/gateway-records.ts';
 import { addJob, JOB_KINDS, Job } from './model/jobs.ts';
 import { addKeeper, Keeper } from './model/keepers.ts';
 import { Operator, SuspendedAccount } from './model/operators.ts';
 import { Policy } from './model/policy.ts';
-import {
-  COUNTED,
-  type Daemon,
-  Device,
-  Exclusion,
-  Group,
-  Invitation,
-  Member,
-  Redemption,
-  Request,
-  Retirement,
-  Session,
-  TABLE,
-  User,
-} from './model/records.ts';
+import { type Daemon, Device, Exclusion, Group, Invitation, Member, Redemption, Retirement, Session, TABLE, User, COUNTED_KINDS, JoinRequest } from './model/records.ts';
 import { Authenticator, LoginCode } from './model/second-factors.ts';
 import type { State } from './model/state.ts';
 import { StoreAccount, StoreChoice } from './model/store-records.ts';
-import { Day, Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
+import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot, DailyCheckpoint } from './model/tree-records.ts';
 import { addLock } from './rules/files/locks.ts';
 import { addSnapshot } from './rules/files/tree-snapshots.ts';
 import { addRetirement } from './rules/groups/computers.ts';
@@ -47,6 +25,7 @@ import type { StateRecord } from './storage/record-store.ts';
 import { addDay } from './tree/expiry.ts';
 import { addFolder } from './tree/folders.ts';
 import { addTree } from './tree/tree.ts';
+import * as v from 'valibot';
 
 type Kind = 'text' | 'count' | 'flag';
 interface Values {
@@ -61,11 +40,11 @@ export interface Loader<T = StateRecord> {
   readonly kinds: readonly Kind[];
   /** The number of mandatory fields. Rows that an earlier release wrote may lack the rest. */
   readonly required: number;
-  readonly load: (found: Found, row: never) => T;
+  readonly load: (resolver: RecordResolver, row: never) => T;
 }
 
 /** Resolves the ids in stored rows to records that are already loaded. */
-export class Found {
+export class RecordResolver {
   readonly state: State;
 
   constructor(state: State) {
@@ -73,7 +52,7 @@ export class Found {
   }
 
   user(id: string): User {
-    return known(this.state.users.get(id));
+    return requireRecord(this.state.users.get(id));
   }
 
   daemon(userId: string, fingerprint: string): Daemon {
@@ -81,11 +60,11 @@ export class Found {
   }
 
   group(id: string): Group {
-    return known(this.state.groups.get(id));
+    return requireRecord(this.state.groups.get(id));
   }
 
   tree(groupId: string): Tree {
-    return known(this.group(groupId).tree ?? undefined);
+    return requireRecord(this.group(groupId).tree ?? undefined);
   }
 }
 
@@ -93,7 +72,7 @@ export class Found {
 export function loader<const S extends readonly Kind[], T>(
   table: number,
   kinds: S,
-  load: (found: Found, row: RowOf<S>) => T,
+  load: (resolver: RecordResolver, row: RowOf<S>) => T,
   required: number = kinds.length,
 ): Loader<T> {
   return { table, kinds, required, load };
@@ -103,17 +82,17 @@ export function loader<const S extends readonly Kind[], T>(
  * Validates a row and loads it. The check is written out, since a schema would double the load time.
  * @throws StateDamageError
  */
-export function loadRow<T>(found: Found, target: Loader<T> | undefined, row: readonly unknown[]): T {
-  if (target === undefined) throw damaged('a row of an unknown table');
+export function loadRow<T>(resolver: RecordResolver, target: Loader<T> | undefined, row: readonly unknown[]): T {
+  if (target === undefined) throw damageError('a row of an unknown table');
   const { kinds, required } = target;
   const fits = (value: unknown, kind: Kind | undefined): boolean => {
     if (kind === 'count') return Number.isSafeInteger(value) && (value as number) >= 0;
     return kind !== undefined && typeof value === (kind === 'text' ? 'string' : 'boolean');
   };
   if (row.length <= required || !row.every((value, i) => i === 0 || fits(value, kinds[i - 1]))) {
-    throw damaged(`a row of table ${target.table} has a wrong field`);
+    throw damageError(`a row of table ${target.table} has a wrong field`);
   }
-  return target.load(found, row as never);
+  return target.load(resolver, row as never);
 }
 
 /** Adds a record to the state, and returns it. */
@@ -137,37 +116,37 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.storeAccount,
     ['text', 'text', 'text', 'count', 'text'],
-    (found, [, user, codeId, secretHash, endsAt, beside]) => {
-      const account = Object.assign(new StoreAccount(found.user(user)), { codeId, secretHash, endsAt, beside });
-      return added(account, (one) => found.state.addStore(one));
+    (resolver, [, user, codeId, secretHash, endsAt, beside]) => {
+      const account = Object.assign(new StoreAccount(resolver.user(user)), { codeId, secretHash, endsAt, beside });
+      return added(account, (one) => resolver.state.addStore(one));
     },
   ),
   loader(
     TABLE.daemon,
     ['text', 'text', 'count', 'text', 'count', 'text'],
-    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '']) =>
-      Object.assign(found.daemon(user, fingerprint), { shareCount, name, seenAt, version }),
+    (resolver, [, user, fingerprint, shareCount, name = '', seenAt = 0, version = '']) =>
+      Object.assign(resolver.daemon(user, fingerprint), { shareCount, name, seenAt, version }),
     3,
   ),
   loader(
     TABLE.group,
     ['text', 'count', 'text', 'count', 'flag', 'count'],
     (
-      found,
-      [, id, createdAt, owner, epoch, everyoneEdits = false, number = oldGroupNumber(found.state, id, createdAt)],
+      resolver,
+      [, id, createdAt, owner, epoch, everyoneEdits = false, number = oldGroupNumber(resolver.state, id, createdAt)],
     ) => {
-      const group = new Group({ id, number, createdAt, epoch }, found.user(owner));
-      found.state.addGroup(Object.assign(group, { everyoneEdits }));
+      const group = new Group({ id, number, createdAt, epoch }, resolver.user(owner));
+      resolver.state.addGroup(Object.assign(group, { everyoneEdits }));
       return group;
     },
     4,
   ),
   loader(
     TABLE.counts,
-    ['text', 'count', 'count', ...COUNTED.map(() => 'count' as const)],
-    (found, [, id, forgottenAt, trimmedTo, ...counts]) => {
-      const group = found.group(id);
-      for (const [i, count] of counts.entries()) found.state.count(group, COUNTED[i]!, count);
+    ['text', 'count', 'count', ...COUNTED_KINDS.map(() => 'count' as const)],
+    (resolver, [, id, forgottenAt, trimmedTo, ...counts]) => {
+      const group = resolver.group(id);
+      for (const [i, count] of counts.entries()) resolver.state.count(group, COUNTED_KINDS[i]!, count);
       return Object.assign(group.counts, { forgottenAt, trimmedTo });
     },
     4,
@@ -175,20 +154,20 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.member,
     ['text', 'text', 'count', 'flag', 'flag', 'text', 'count', 'flag'],
-    (found, [, group, user, joined, isReader, isAdmin, by, at, isTrusted]) => {
+    (resolver, [, group, user, joined, isReader, isAdmin, by, at, isTrusted]) => {
       const role = isAdmin ? 'admin' : isReader ? 'reader' : 'member';
-      const member = new Member(found.group(group), found.user(user), joined, role);
+      const member = new Member(resolver.group(group), resolver.user(user), joined, role);
       if (by !== undefined) member.added = { by, at, isTrusted };
-      return added(member, (one) => found.state.addMember(one));
+      return added(member, (one) => resolver.state.addMember(one));
     },
     3,
   ),
-  loader(TABLE.storeChoice, ['text', 'flag', 'flag'], (found, [, group, isDeclined, isAdmitted]) => {
-    const choice = Object.assign(new StoreChoice(found.group(group)), { isDeclined, isAdmitted });
-    return added(choice, (one) => found.state.addStoreChoice(one));
+  loader(TABLE.storeChoice, ['text', 'flag', 'flag'], (resolver, [, group, isDeclined, isAdmitted]) => {
+    const choice = Object.assign(new StoreChoice(resolver.group(group)), { isDeclined, isAdmitted });
+    return added(choice, (one) => resolver.state.addStoreChoice(one));
   }),
-  loader(TABLE.request, ['text', 'text', 'count'], (found, [, group, user, at]) =>
-    added(new Request(found.group(group), found.user(user), at), (one) => found.state.addRequest(one)),
+  loader(TABLE.request, ['text', 'text', 'count'], (resolver, [, group, user, at]) =>
+    added(new JoinRequest(resolver.group(group), resolver.user(user), at), (one) => resolver.state.addRequest(one)),
   ),
   loader(
     TABLE.session,
@@ -209,15 +188,15 @@ export const RECORD_LOADERS: readonly Loader[] = [
       'count',
       'count',
     ],
-    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', ...more]) => {
+    (resolver, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', ...more]) => {
       const [name, endsAt, isInherited, isByClusterKey, authenticatorVersion, codeAt] = more;
-      const daemon = found.daemon(user, fingerprint);
-      if (daemon.session !== null) throw damaged('a daemon has two sessions');
+      const daemon = resolver.daemon(user, fingerprint);
+      if (daemon.session !== null) throw damageError('a daemon has two sessions');
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
       if (isByClusterKey !== undefined) session.proof = { isByClusterKey, authenticatorVersion, codeAt };
       if (kind !== '')
-        session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
-      return added(session, (one) => found.state.addSession(one));
+        session.gateway = { kind: requireRecord(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
+      return added(session, (one) => resolver.state.addSession(one));
     },
     8,
   ),
@@ -228,46 +207,46 @@ export const RECORD_LOADERS: readonly Loader[] = [
       added(Object.assign(new Client(id, fingerprint, usedIndex, usedAt), { acked }), (one) => state.addClient(one)),
   ),
   loader(TABLE.reply, ['text', 'count', 'text'], ({ state }, [, client, seq, json]) =>
-    added(new StoredReply(known(state.clients.get(client)), seq, json), (one) => state.addReply(one)),
+    added(new StoredReply(requireRecord(state.clients.get(client)), seq, json), (one) => state.addReply(one)),
   ),
   loader(
     TABLE.failures,
     ['text', 'text', 'count', 'count', 'count'],
     ({ state }, [, name, key, count, lastAt, lastIndex]) => {
-      const failures = new Failures(known(FAILURE_KINDS.find((kind) => kind === name)), key, lastAt, lastIndex);
+      const failures = new FailureCounter(requireRecord(FAILURE_KINDS.find((kind) => kind === name)), key, lastAt, lastIndex);
       return added(Object.assign(failures, { count }), (one) => state.addFailures(one));
     },
   ),
-  loader(TABLE.device, ['text', 'text', 'count'], (found, [, user, fingerprint, usedIndex]) =>
-    added(new Device(found.daemon(user, fingerprint), usedIndex), (one) => found.state.addDevice(one)),
+  loader(TABLE.device, ['text', 'text', 'count'], (resolver, [, user, fingerprint, usedIndex]) =>
+    added(new Device(resolver.daemon(user, fingerprint), usedIndex), (one) => resolver.state.addDevice(one)),
   ),
   loader(
     TABLE.invitation,
     ['text', 'text', 'text', 'text', 'count', 'count', 'flag', 'count', 'text'],
-    (found, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0, further = '']) => {
-      const into = group === '' ? null : found.group(group);
-      const invitation = new Invitation(id, found.user(maker), into, secretHash, usesLeft, endsAt);
-      if (further !== '') invitation.furtherGroups = further.split(' ').map((one) => found.group(one));
-      return added(Object.assign(invitation, { isForReader, expiresAt }), (one) => found.state.addInvitation(one));
+    (resolver, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0, further = '']) => {
+      const into = group === '' ? null : resolver.group(group);
+      const invitation = new Invitation(id, resolver.user(maker), into, secretHash, usesLeft, endsAt);
+      if (further !== '') invitation.furtherGroups = further.split(' ').map((one) => resolver.group(one));
+      return added(Object.assign(invitation, { isForReader, expiresAt }), (one) => resolver.state.addInvitation(one));
     },
     6,
   ),
   loader(
     TABLE.authenticator,
     ['text', 'text', 'count', 'count', 'text', 'count', 'count'],
-    (found, [, user, secret, version, lastStep, hashes, wrongCount, wrongUnder]) => {
-      const app = new Authenticator(found.user(user), secret, version);
+    (resolver, [, user, secret, version, lastStep, hashes, wrongCount, wrongUnder]) => {
+      const app = new Authenticator(resolver.user(user), secret, version);
       Object.assign(app, { lastStep, recoveryHashes: hashes.split(' '), wrongCount, wrongUnder });
-      return added(app, (one) => found.state.factors.setApp(one));
+      return added(app, (one) => resolver.state.factors.setAuthenticator(one));
     },
   ),
   loader(
     TABLE.loginCode,
     ['text', 'text', 'text', 'count', 'text', 'count', 'count', 'flag', 'flag'],
-    (found, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent, isByClusterKey]) => {
+    (resolver, [, id, user, secretHash, index, session, endsAt, expiresAt, isSpent, isByClusterKey]) => {
       const code = new LoginCode({
         id,
-        user: found.user(user),
+        user: resolver.user(user),
         secretHash,
         index,
         session,
@@ -275,28 +254,28 @@ export const RECORD_LOADERS: readonly Loader[] = [
         expiresAt,
         isByClusterKey,
       });
-      return added(Object.assign(code, { isSpent }), (one) => found.state.factors.addCode(one));
+      return added(Object.assign(code, { isSpent }), (one) => resolver.state.factors.addCode(one));
     },
   ),
-  loader(TABLE.operator, ['text', 'count'], (found, [, user, authenticatorVersion]) =>
-    added(new Operator(found.user(user), authenticatorVersion), (one) => found.state.operators.addRole(one)),
+  loader(TABLE.operator, ['text', 'count'], (resolver, [, user, authenticatorVersion]) =>
+    added(new Operator(resolver.user(user), authenticatorVersion), (one) => resolver.state.operators.addRole(one)),
   ),
-  loader(TABLE.suspendedAccount, ['text', 'count', 'text'], (found, [, user, at, onlyCopies]) =>
-    added(new SuspendedAccount(found.user(user), at, JSON.parse(onlyCopies)), (one) =>
-      found.state.operators.addSuspension(one),
+  loader(TABLE.suspendedAccount, ['text', 'count', 'text'], (resolver, [, user, at, onlyCopies]) =>
+    added(new SuspendedAccount(resolver.user(user), at, JSON.parse(onlyCopies)), (one) =>
+      resolver.state.operators.addSuspension(one),
     ),
   ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
-    added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
+    added(new Exclusion(requireRecord(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
   ),
   loader(TABLE.redemption, ['text', 'text'], ({ state }, [, invitation, user]) =>
     added(new Redemption(known(state.invitations.get(invitation)), user), (one) => state.addRedemption(one)),
   ),
-  loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (found, [, group, key, index, session]) =>
-    added(new Retirement(found.group(group), key, index, session), (one) => addRetirement(found.state, one)),
+  loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (resolver, [, group, key, index, session]) =>
+    added(new Retirement(resolver.group(group), key, index, session), (one) => addRetirement(resolver.state, one)),
   ),
-  loader(TABLE.keeper, ['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
-    added(new Keeper(found.group(group), found.daemon(user, fingerprint)), (one) => addKeeper(found.state, one)),
+  loader(TABLE.keeper, ['text', 'text', 'text'], (resolver, [, group, user, fingerprint]) =>
+    added(new Keeper(resolver.group(group), resolver.daemon(user, fingerprint)), (one) => addKeeper(resolver.state, one)),
   ),
   loader(
     TABLE.policy,
@@ -307,10 +286,10 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.tree,
     ['text', 'count', 'count', 'count', 'flag', 'count', 'count', 'count', 'count'],
-    (found, [, group, revision, horizon, lastId, team, start, startAt, purged = 0, purgeCount = 0]) =>
+    (resolver, [, group, revision, horizon, lastId, team, start, startAt, purged = 0, purgeCount = 0]) =>
       addTree(
-        found.state,
-        Object.assign(new Tree(found.group(group)), {
+        resolver.state,
+        Object.assign(new Tree(resolver.group(group)), {
           revision,
           horizon,
           lastId,
@@ -323,32 +302,32 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ),
     7,
   ),
-  loader(TABLE.treeSnapshot, ['text', 'text', 'count', 'text', 'count'], (found, [, group, name, revision, by, at]) =>
-    added(new TreeSnapshot(found.tree(group), name, revision, { by, at }), (one) => addSnapshot(found.state, one)),
+  loader(TABLE.treeSnapshot, ['text', 'text', 'count', 'text', 'count'], (resolver, [, group, name, revision, by, at]) =>
+    added(new TreeSnapshot(resolver.tree(group), name, revision, { by, at }), (one) => addSnapshot(resolver.state, one)),
   ),
-  loader(TABLE.ignoreRule, ['text', 'count', 'text'], (found, [, group, position, pattern]) =>
-    added(new IgnoreRule(found.tree(group), position, pattern), (one) => addIgnoreRule(found.state, one)),
+  loader(TABLE.ignoreRule, ['text', 'count', 'text'], (resolver, [, group, position, pattern]) =>
+    added(new IgnoreRule(resolver.tree(group), position, pattern), (one) => addIgnoreRule(resolver.state, one)),
   ),
   loader(
     TABLE.lock,
     ['text', 'count', 'text', 'count', 'count', 'flag'],
-    (found, [, group, entry, user, since, endsAt, automatic]) => {
-      const lock = new Lock(found.tree(group), entry, { user: found.user(user), since, endsAt, automatic });
-      return added(lock, (one) => addLock(found.state, one));
+    (resolver, [, group, entry, user, since, endsAt, automatic]) => {
+      const lock = new Lock(resolver.tree(group), entry, { user: resolver.user(user), since, endsAt, automatic });
+      return added(lock, (one) => addLock(resolver.state, one));
     },
   ),
   loader(
     TABLE.folder,
     ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count', 'text', 'count', 'count'],
-    (found, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
+    (resolver, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
       const [reported = '', versions = 0, evictedAt = 0] = report;
       const state = reported === '' ? null : reported;
       if (!v.is(folderModeSchema, mode) || !v.is(v.nullable(folderStateSchema), state)) {
-        throw damaged('a folder has an unknown mode or state');
+        throw damageError('a folder has an unknown mode or state');
       }
-      const folder = new Folder(found.group(group), found.daemon(user, fingerprint), id);
+      const folder = new Folder(resolver.group(group), resolver.daemon(user, fingerprint), id);
       Object.assign(folder, { mode, name, token, revision, applied, seenAt, state, versions, evictedAt });
-      return added(folder, (one) => addFolder(found.state, one));
+      return added(folder, (one) => addFolder(resolver.state, one));
     },
     10,
   ),
@@ -356,7 +335,7 @@ export const RECORD_LOADERS: readonly Loader[] = [
     TABLE.job,
     ['text', 'count', 'text', 'text', 'count', 'text', 'count'],
     ({ state }, [, name, tree, subject, by, until, cursor, turn]) => {
-      const job = new Job({ kind: known(JOB_KINDS.find((kind) => kind === name)), tree, subject });
+      const job = new Job({ kind: requireRecord(JOB_KINDS.find((kind) => kind === name)), tree, subject });
       return added(Object.assign(job, { by, until, cursor, turn }), (one) => addJob(state, one));
     },
   ),
@@ -368,13 +347,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ...(['count', 'count', 'count', 'text', 'text'] as const),
       ...(['text', 'flag', 'text', 'text', 'flag', 'count'] as const),
     ],
-    (found, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
+    (resolver, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
       const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash, ...later] = more;
       const [computer = '', isLive = false, loss, doubt, isPartial = false, purged = 0] = later;
       const link = new Link({
         id,
-        group: found.group(group),
-        maker: found.user(maker),
+        group: resolver.group(group),
+        maker: resolver.user(maker),
         secretHash,
         fingerprint,
         path,
@@ -386,13 +365,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
         bytesMax,
         computer,
         isLive,
-        mode: known(linkModeSchema.options.find((one) => one === mode)),
+        mode: requireRecord(linkModeSchema.options.find((one) => one === mode)),
         password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
       });
-      if (loss) link.loss = known(LINK_LOSSES.find((one) => one === loss));
-      if (doubt) link.doubt = known(LINK_DOUBTS.find((one) => one === doubt));
+      if (loss) link.loss = requireRecord(LINK_ENTRY_SUSPENSIONS.find((one) => one === loss));
+      if (doubt) link.doubt = requireRecord(LINK_TRUST_SUSPENSIONS.find((one) => one === doubt));
       link.losses = { isPartial, purged };
-      return added(Object.assign(link, { files, bytes }), (one) => found.state.gateway.addLink(one));
+      return added(Object.assign(link, { files, bytes }), (one) => resolver.state.gateway.addLink(one));
     },
     15,
   ),
@@ -414,12 +393,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
       'count',
       'flag',
     ],
-    (found, [, secretHash, user, group, fingerprint, computer, name, entry, firstPath, revision, ...more]) => {
+    (resolver, [, secretHash, user, group, fingerprint, computer, name, entry, firstPath, revision, ...more]) => {
       const [isWritable, endsAt, expiresAt, usedAt, isAddOnly = false] = more;
       const app = new AppPassword({
         secretHash,
-        user: found.user(user),
-        group: found.group(group),
+        user: resolver.user(user),
+        group: resolver.group(group),
         fingerprint,
         computer,
         name,
@@ -431,12 +410,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
         endsAt,
         expiresAt,
       });
-      return added(Object.assign(app, { usedAt }), (one) => found.state.appPasswords.add(one));
+      return added(Object.assign(app, { usedAt }), (one) => resolver.state.appPasswords.add(one));
     },
     13,
   ),
   loader(TABLE.linkPolicy, ['text', 'text'], ({ state }, [, group, makers]) => {
-    const policy = new LinkPolicy(group, known(linkMakersSchema.options.find((one) => one === makers)));
+    const policy = new LinkPolicy(group, requireRecord(linkMakersSchema.options.find((one) => one === makers)));
     return added(policy, (one) => state.gateway.setPolicy(one));
   }),
   loader(TABLE.lastPurge, ['count'], ({ state }, [, index]) =>
@@ -448,21 +427,21 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(TABLE.gatewayKeys, ['text'], ({ state }, [, keys]) =>
     added(new GatewayKeys(keys === '' ? [] : keys.split(' ')), (one) => state.gateway.setKeys(one)),
   ),
-  loader(TABLE.displayName, ['text', 'text', 'text'], (found, [, kind, id, name]) => {
-    if (kind !== 'user' && kind !== 'group' && kind !== 'server') throw damaged('a display name of an unknown kind');
-    const of = kind === 'server' ? ({ kind } as const) : ({ kind, id: found[kind](id).id } as const);
-    return added(new DisplayName(of, name), (one) => found.state.displayNames.add(one));
+  loader(TABLE.displayName, ['text', 'text', 'text'], (resolver, [, kind, id, name]) => {
+    if (kind !== 'user' && kind !== 'group' && kind !== 'server') throw damageError('a display name of an unknown kind');
+    const of = kind === 'server' ? ({ kind } as const) : ({ kind, id: resolver[kind](id).id } as const);
+    return added(new DisplayName(of, name), (one) => resolver.state.displayNames.add(one));
   }),
   loader(TABLE.day, ['count', 'count'], ({ state }, [, index, elapsed]) =>
-    added(new Day(index, elapsed), (one) => addDay(state, one)),
+    added(new DailyCheckpoint(index, elapsed), (one) => addDay(state, one)),
   ),
 ];
 
-export function known<T>(record: T | undefined): T {
-  if (record === undefined) throw damaged('a row names something that is not there');
+export function requireRecord<T>(record: T | undefined): T {
+  if (record === undefined) throw damageError('a row names something that is not there');
   return record;
 }
 
-export function damaged(what: string): StateDamageError {
+export function damageError(what: string): StateDamageError {
   return new StateDamageError(`the stored state (${what})`);
 }

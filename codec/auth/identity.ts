@@ -39,7 +39,7 @@ const COMPANION_HEAD = Buffer.of(0x04, SPKI_SIZE + SIGNATURE_SIZE);
  * The bytes that precede the companion key: the OID and the headers of two nested octet strings. Searching for these
  * bytes avoids loading a certificate parser.
  */
-const COMPANION_MARK = Buffer.concat([
+const COMPANION_PREFIX = Buffer.concat([
   encodeOid(COMPANION_OID),
   Buffer.of(0x04, COMPANION_HEAD.length + SPKI_SIZE + SIGNATURE_SIZE),
   COMPANION_HEAD,
@@ -130,9 +130,9 @@ export async function makeTrackerIdentity(
  * certificate, never from its holder's claims.
  * @param clusterKeys the cluster's accepted public keys.
  */
-export function roleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[], nowMs: number): PeerRole {
+export function peerRoleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[], nowMs: number): PeerRole {
   const number = TRACKER_NAME.exec(leaf.subject)?.[1];
-  if (number && isCurrent(leaf, nowMs) && clusterKeys.some((key) => leaf.verify(key))) {
+  if (number && isWithinValidity(leaf, nowMs) && clusterKeys.some((key) => leaf.verify(key))) {
     return { role: 'tracker', number: Number(number) };
   }
   return { role: 'daemon', fingerprint: fingerprintOf(leaf.publicKey) };
@@ -160,12 +160,12 @@ export function verifyTrackerChain(
   const companion = companionOf(authority);
   if (!isPinned(seen, companion && fingerprintOf(companion)))
     refuse(`The tracker belongs to the cluster with key ${seen}, which is not the one trusted here`);
-  const role = roleOf(leaf, [clusterKey], nowMs);
+  const role = peerRoleOf(leaf, [clusterKey], nowMs);
   if (role.role !== 'tracker') return refuse('The certificate is not one of a tracker of this cluster');
   return { clusterKey, companion, number: role.number };
 }
 
-export function isCurrent(certificate: X509Certificate, nowMs: number): boolean {
+export function isWithinValidity(certificate: X509Certificate, nowMs: number): boolean {
   return Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo);
 }
 
@@ -184,17 +184,17 @@ function spkiOf(key: KeyObject): Buffer {
 }
 
 function vouch(clusterKey: KeyObject, companion: KeyObject): Buffer {
-  const word = sign(null, Buffer.concat([COMPANION_DOMAIN, spkiOf(clusterKey)]), companion);
-  return Buffer.concat([COMPANION_HEAD, spkiOf(companion), word]);
+  const signature = sign(null, Buffer.concat([COMPANION_DOMAIN, spkiOf(clusterKey)]), companion);
+  return Buffer.concat([COMPANION_HEAD, spkiOf(companion), signature]);
 }
 
 /** Returns the cluster's other live key, if each key has signed the other. */
 function companionOf(authority: X509Certificate): KeyObject | null {
   try {
     // The position does not matter, since the authority's signature covers the whole certificate.
-    const at = authority.raw.indexOf(COMPANION_MARK);
+    const at = authority.raw.indexOf(COMPANION_PREFIX);
     if (at < 0 || !authority.verify(authority.publicKey)) return null;
-    const from = at + COMPANION_MARK.length;
+    const from = at + COMPANION_PREFIX.length;
     const value = authority.raw.subarray(from, from + SPKI_SIZE + SIGNATURE_SIZE);
     const companion = createPublicKey({ key: value.subarray(0, SPKI_SIZE), type: 'spki', format: 'der' });
     const signed = Buffer.concat([COMPANION_DOMAIN, spkiOf(authority.publicKey)]);

@@ -52,7 +52,7 @@ export interface Invitation {
   readonly fingerprint: string;
   /** 12 hexadecimal digits. Public: it identifies the invitation but does not authorise its use. */
   readonly id: string;
-  /** Authorises the use of the invitation. The trackers store only its `hashSecret`. */
+  /** Authorises the use of the invitation. The trackers store only its `hashInvitationSecret`. */
   readonly secret: Uint8Array<ArrayBuffer>;
 }
 
@@ -70,15 +70,15 @@ export function generateInvitation(): Pick<Invitation, 'id' | 'secret'> {
 /**
  * Returns the hash of an invitation's secret, which the trackers store. The secret is random, so a fast hash suffices.
  */
-export function hashSecret({ id, secret }: Pick<Invitation, 'id' | 'secret'>): Uint8Array<ArrayBuffer> {
+export function hashInvitationSecret({ id, secret }: Pick<Invitation, 'id' | 'secret'>): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(createHash('sha256').update(`mini-torrent invitation ${id}`).update(secret).digest());
 }
 
 export function encodeInvitation({ trackers, fingerprint, id, secret }: Invitation): string {
-  const told = trackers.slice(0, TRACKERS_MAX);
+  const included = trackers.slice(0, TRACKERS_MAX);
   const body = Buffer.concat([
-    Buffer.from([told.length]),
-    ...told.map(encodeTracker),
+    Buffer.from([included.length]),
+    ...included.map(encodeTracker),
     Buffer.from(fingerprint, 'hex'),
     Buffer.from(id, 'hex'),
     secret,
@@ -106,7 +106,7 @@ export function refuseServerCode(code: Pick<Invitation, 'id' | 'secret'>): void 
  * Returns the error for a used or expired login code. A login code has the form of an invitation, and is the second
  * factor for one login of one account.
  */
-export function loginCodeOver(): MtError {
+export function loginCodeExpiredError(): MtError {
   return new MtError(
     'INVALID_INVITATION',
     withCause('This login code was used already, or has ended', 'ask_for_login_code'),
@@ -115,7 +115,7 @@ export function loginCodeOver(): MtError {
 }
 
 /** Returns the error for another account's login code. It names that account, which the secret's bearer may know. */
-export function loginCodeOfAnother(userId: string): MtError {
+export function loginCodeMismatchError(userId: string): MtError {
   return new MtError(
     'INVALID_INVITATION',
     withCause(`This login code is only for the account ${userId}`, 'ask_for_login_code'),
@@ -158,7 +158,7 @@ export function decodeInvitation(typed: string): Invitation {
   const starts = [...text.matchAll(START)].slice(0, STARTS_MAX);
   const bodies = starts.flatMap(({ 0: prefix, index }) => bodyAt(text, index + prefix.length) ?? []);
   const [body] = bodies;
-  if (body === undefined) throw LATER_FORM.test(text) ? madeLater() : mistyped();
+  if (body === undefined) throw LATER_FORM.test(text) ? newerFormatError() : mistyped();
   if (bodies.every((other) => other.equals(body))) return decodeBody(body);
   throw new MtError('INVALID_INVITATION', 'This text has more than one invitation code', 'Copy only the one for you.');
 }
@@ -261,7 +261,7 @@ function mistyped(): MtError {
   );
 }
 
-function madeLater(): MtError {
+function newerFormatError(): MtError {
   return new MtError(
     'INVALID_INVITATION',
     'This code was made by a newer version of mini-torrent',

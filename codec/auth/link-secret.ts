@@ -39,7 +39,7 @@ export function secretInAddress(text: string): Uint8Array | null {
 }
 
 /** Classifies a URL as reachable from the internet or not, by its host alone. */
-export function reachOf(url: string): 'public' | 'private' {
+export function urlReachability(url: string): 'public' | 'private' {
   const host = URL.parse(url)?.hostname.replace(/^\[|[\].]$/g, '') ?? '';
   if (isIP(host) === 0) return PRIVATE_NAME.test(host) ? 'private' : 'public';
   const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');

@@ -17,7 +17,7 @@ const RECOVERY_LENGTH = 16;
  * Generates a TOTP secret and its otpauth URI.
  * @param account the label in the authenticator app. Some apps silently replace an entry with the same label.
  */
-export function generateAppSecret(account: string): { secret: string; uri: string } {
+export function generateTotpSecret(account: string): { secret: string; uri: string } {
   const secret = new Secret({ size: SECRET_SIZE });
   // A colon separates the issuer from the account.
   const label = account.replaceAll(':', '-');
@@ -25,7 +25,7 @@ export function generateAppSecret(account: string): { secret: string; uri: strin
 }
 
 /** Parses a TOTP secret. @returns null unless the text is base 32 (RFC 4648). */
-export function parseAppSecret(typed: string): Uint8Array<ArrayBuffer> | null {
+export function parseTotpSecret(typed: string): Uint8Array<ArrayBuffer> | null {
   const text = withoutSeparators(typed).replace(/=+$/, '');
   return /^[a-z2-7]+$/.test(text) ? Uint8Array.from(Secret.fromBase32(text).bytes) : null;
 }

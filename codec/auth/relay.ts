@@ -38,7 +38,7 @@ const passSchema = v.strictObject({
   /** Unix ms. */
   expires_at: countSchema,
 });
-export type Pass = v.InferOutput<typeof passSchema>;
+export type RelayPass = v.InferOutput<typeof passSchema>;
 const envelopeSchema = v.strictTuple([v.instance(Uint8Array), bytesSchema(64)]);
 
 const meetSchema = v.strictObject({
@@ -76,13 +76,13 @@ export async function readRelayFrame<T extends FrameType>(
   return decodeCbor(await readExactly(stream, header.payloadSize), lenient(frames[type]), type) as never;
 }
 
-export function signPass(pass: Pass, clusterKey: KeyObject): Uint8Array<ArrayBuffer> {
+export function signPass(pass: RelayPass, clusterKey: KeyObject): Uint8Array<ArrayBuffer> {
   const body = Buffer.from(encodeCbor(pass));
   return Uint8Array.from(encodeCbor([body, sign(null, Buffer.concat([PASS_DOMAIN, body]), clusterKey)]));
 }
 
 /** Returns a daemon's signed response to the relay's challenge. */
-export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
+export function signRelayChallenge(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
   const key = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const proof = sign(null, Buffer.concat([PROOF_DOMAIN, nonce, pass]), privateKey);
   return { pass: Uint8Array.from(pass), key: Uint8Array.from(key), proof: Uint8Array.from(proof) };
@@ -93,15 +93,15 @@ export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObj
  * @returns the pass, and which of the two keys it is.
  * @throws MtError FORBIDDEN
  */
-export function openPass(
+export function verifyPass(
   { pass: bytes, key, proof }: v.InferOutput<typeof meetSchema>,
   nonce: Uint8Array,
   clusterKeys: readonly KeyObject[],
   nowMs: number,
-): { pass: Pass; side: 0 | 1 } {
+): { pass: RelayPass; side: 0 | 1 } {
   const refuse = (why: string) => new MtError('FORBIDDEN', why);
   if (bytes.length > PASS_BYTES_MAX) throw refuse('The pass is too large');
-  let pass: Pass;
+  let pass: RelayPass;
   let bearer: KeyObject;
   try {
     const [body, signature] = decodeCbor(bytes, envelopeSchema, 'pass');

@@ -34,11 +34,11 @@ export type Grant = Omit<BatchTicket, 'contents'>;
 const envelopeSchema = v.strictTuple([v.instance(Uint8Array), bytesSchema(64)]);
 
 export function signTicket(ticket: Ticket, clusterKey: KeyObject): Uint8Array {
-  return signIn(DOMAIN, ticket, clusterKey);
+  return signWithDomain(DOMAIN, ticket, clusterKey);
 }
 
 export function signBatchTicket(ticket: BatchTicket, clusterKey: KeyObject): Uint8Array {
-  return signIn(BATCH_DOMAIN, ticket, clusterKey);
+  return signWithDomain(BATCH_DOMAIN, ticket, clusterKey);
 }
 
 /**
@@ -46,16 +46,16 @@ export function signBatchTicket(ticket: BatchTicket, clusterKey: KeyObject): Uin
  * @param clusterKeys the public keys that are valid now (two during a rotation).
  * @throws MtError FORBIDDEN, naming the check that failed.
  */
-export function openTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): Ticket {
-  return inTime(decode(verifiedBody(DOMAIN, bytes, clusterKeys), ticketSchema), nowMs);
+export function verifyTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): Ticket {
+  return requireValidAt(decode(verifiedBody(DOMAIN, bytes, clusterKeys), ticketSchema), nowMs);
 }
 
-/** Decodes and verifies a batch ticket, as `openTicket` does for a single file. */
-export function openBatchTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): BatchTicket {
-  return inTime(decode(verifiedBody(BATCH_DOMAIN, bytes, clusterKeys), batchTicketSchema), nowMs);
+/** Decodes and verifies a batch ticket, as `verifyTicket` does for a single file. */
+export function verifyBatchTicket(bytes: Uint8Array, clusterKeys: readonly KeyObject[], nowMs: number): BatchTicket {
+  return requireValidAt(decode(verifiedBody(BATCH_DOMAIN, bytes, clusterKeys), batchTicketSchema), nowMs);
 }
 
-function signIn(domain: Buffer, grant: Grant, clusterKey: KeyObject): Uint8Array {
+function signWithDomain(domain: Buffer, grant: Grant, clusterKey: KeyObject): Uint8Array {
   const body = Buffer.from(encodeCbor(grant));
   return Buffer.from(encodeCbor([body, sign(null, Buffer.concat([domain, body]), clusterKey)]));
 }
@@ -70,7 +70,7 @@ function verifiedBody(domain: Buffer, bytes: Uint8Array, clusterKeys: readonly K
   return body;
 }
 
-function inTime<T extends Grant>(grant: T, nowMs: number): T {
+function requireValidAt<T extends Grant>(grant: T, nowMs: number): T {
   if (nowMs + CLOCK_SKEW_MS < grant.not_before) throw new MtError('FORBIDDEN', 'The ticket is not valid yet');
   if (nowMs > grant.expires_at) throw new MtError('FORBIDDEN', 'The ticket has expired');
   return grant;
@@ -80,7 +80,7 @@ function inTime<T extends Grant>(grant: T, nowMs: number): T {
  * Returns a new ticket's lifetime in ms, which its bearer can rely on regardless of the local clock.
  * @throws MtError FORBIDDEN if the ticket cannot be parsed.
  */
-export function lifeOfTicket(bytes: Uint8Array): number {
+export function ticketTtlMs(bytes: Uint8Array): number {
   const { not_before, expires_at } = decode(decode(bytes, envelopeSchema)[0], ticketSchema);
   return expires_at - not_before - CLOCK_SKEW_MS;
 }

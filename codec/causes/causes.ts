@@ -4,7 +4,7 @@
 //
 // The names of causes and arguments are public (`cause` and `args` in JSON): add to them, and never rename one.
 import type { Advice, ErrorCode, MtError, Reason } from '../errors.ts';
-import type { Cause, FileCommand, Remedy, Say, Severity } from './cause.ts';
+import type { Cause, FileCommand, Remedy, SelectText, Severity } from './cause.ts';
 import { CAUSE_OF_CODE, ERROR_CAUSES } from './error-causes.ts';
 import { FOLDER_CAUSES } from './folder-causes.ts';
 
@@ -17,8 +17,8 @@ type ArgsOf<C extends CauseName> = [NamesOf<C>] extends [never] ? [] : [args: Re
 /** A reason as another program has reported it. Releases up to 0.6.0 name no cause. */
 type Reported = Reason & { readonly code?: string | null | undefined };
 
-const AT_TERMINAL: Say = (words) => words;
-const ON_PAGE: Say = (_, words = '') => words;
+const AT_TERMINAL: SelectText = (words) => words;
+const ON_PAGE: SelectText = (_, words = '') => words;
 
 /** Returns the reason for a cause, with the table's terminal message. */
 export function because<C extends CauseName>(cause: C, ...args: ArgsOf<C>): Reason {
@@ -32,7 +32,7 @@ export function withCause<C extends CauseName>(message: string, cause: C, ...[ar
 }
 
 /** Prepends text to a reason, both for the terminal and for pages. */
-export function prefixed(lead: string, { message, cause, args }: Reason): Reason {
+export function prefixReason(lead: string, { message, cause, args }: Reason): Reason {
   return { message: lead + message, ...(cause && { cause }), args: { ...args, lead: lead + (args?.lead ?? '') } };
 }
 
@@ -40,7 +40,7 @@ export function prefixed(lead: string, { message, cause, args }: Reason): Reason
  * Converts an error to a folder's problem. The suggestion is appended to the message, so `args.plain` gives pages the
  * message without a command.
  */
-export function troubleOf({ code, reason, message, suggestion, command }: MtError): Reason {
+export function problemFromError({ code, reason, message, suggestion, command }: MtError): Reason {
   const cause = reason.cause ?? CAUSE_OF_CODE[code] ?? 'other';
   const isShown = causeOf({ cause })?.title === 'message' && suggestion !== undefined;
   const args =
@@ -49,12 +49,12 @@ export function troubleOf({ code, reason, message, suggestion, command }: MtErro
 }
 
 /** Picks the fields of a reason from a larger object. */
-export function reasonIn({ message, cause = 'other', args }: Reason): Reason {
+export function pickReason({ message, cause = 'other', args }: Reason): Reason {
   return { message, cause, ...(args && { args }) };
 }
 
 /** Picks `cause` and `args`, for a response that carries the message under another field name. */
-export function causeIn({ cause, args }: Reason): Omit<Reason, 'message'> {
+export function pickCause({ cause, args }: Reason): Omit<Reason, 'message'> {
   return { ...(cause && { cause }), ...(args && { args }) };
 }
 
@@ -93,13 +93,13 @@ export function explain(reason: Reported): Explanation {
 }
 
 /** Formats a reason for a page, as a single string. */
-export function plainText(reason: Reported): string {
+export function reasonTextForPage(reason: Reported): string {
   const { title, text } = explain(reason);
   return [title, text].filter(Boolean).join('. ');
 }
 
 /** Formats an error for a page. A suggestion that names a command is omitted, since a page has buttons instead. */
-export function plainWords(
+export function errorTextForPage(
   error: Reported & { readonly suggestion?: string | undefined; readonly command?: string | undefined },
 ): { message: string; advice: string | null } {
   const { title, text } = explain(error);

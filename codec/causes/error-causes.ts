@@ -3,7 +3,7 @@
 import { type ErrorCode, withCommand } from '../errors.ts';
 import { advised, titled } from './cause.ts';
 
-const OF_OUTAGE = { isOfOutage: true } as const;
+const OUTAGE = { isOutage: true } as const;
 const RAISE = 'Whoever runs the server can raise that limit';
 const LOCAL_NETWORK = 'If it is on, allow node in System Settings, Privacy & Security, Local Network';
 const LATER = 'mini-torrent will tell it as soon as it answers';
@@ -14,16 +14,16 @@ export const ERROR_CAUSES = {
   other: advised(null),
 
   // The server.
-  offline: titled('The server cannot be reached', 'Check your connection, or tell whoever runs the server', OF_OUTAGE),
-  unavailable: titled('The server is not available', 'If this lasts, tell whoever runs it', OF_OUTAGE),
-  outcome_unknown: titled('No answer came in time, so this may or may not have taken effect', 'Check whether it did before you try again', OF_OUTAGE),
-  untrusted: titled('The server is not the one that this computer knows', 'Ask whoever runs it whether it was replaced', OF_OUTAGE),
-  other_release: titled('The version of the server does not allow this', 'Ask whoever runs it to upgrade it', OF_OUTAGE),
-  proxy_unusable: titled<'why'>(({ why }) => `The proxy setting ${why}, so it cannot be used`, 'Correct the proxy settings', OF_OUTAGE),
-  proxy_unreachable: titled<'proxy'>(({ proxy }) => `The server and the proxy at ${proxy} cannot be reached`, 'Check your connection and the proxy settings', OF_OUTAGE),
-  proxy_login: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} needs a valid name and password`, 'Enter them in the proxy settings', OF_OUTAGE),
-  proxy_refuses: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} does not connect to the server`, 'Ask whoever runs your network', OF_OUTAGE),
-  local_network: titled('The server cannot be reached', LOCAL_NETWORK, { ...OF_OUTAGE, notice: ['The server cannot be reached', `${LOCAL_NETWORK}.`] }),
+  offline: titled('The server cannot be reached', 'Check your connection, or tell whoever runs the server', OUTAGE),
+  unavailable: titled('The server is not available', 'If this lasts, tell whoever runs it', OUTAGE),
+  outcome_unknown: titled('No answer came in time, so this may or may not have taken effect', 'Check whether it did before you try again', OUTAGE),
+  untrusted: titled('The server is not the one that this computer knows', 'Ask whoever runs it whether it was replaced', OUTAGE),
+  other_release: titled('The version of the server does not allow this', 'Ask whoever runs it to upgrade it', OUTAGE),
+  proxy_unusable: titled<'why'>(({ why }) => `The proxy setting ${why}, so it cannot be used`, 'Correct the proxy settings', OUTAGE),
+  proxy_unreachable: titled<'proxy'>(({ proxy }) => `The server and the proxy at ${proxy} cannot be reached`, 'Check your connection and the proxy settings', OUTAGE),
+  proxy_login: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} needs a valid name and password`, 'Enter them in the proxy settings', OUTAGE),
+  proxy_refuses: titled<'proxy'>(({ proxy }) => `The proxy at ${proxy} does not connect to the server`, 'Ask whoever runs your network', OUTAGE),
+  local_network: titled('The server cannot be reached', LOCAL_NETWORK, { ...OUTAGE, notice: ['The server cannot be reached', `${LOCAL_NETWORK}.`] }),
   upload_cut: advised(null),
   overloaded: titled('The server is overloaded', 'Try again soon'),
   tracker_full: titled('The server’s disk is full', 'Ask whoever runs it to free some space'),

@@ -1,5 +1,5 @@
 // The causes for which a folder, or a path in it, does not sync.
-import { type Cause, problem, type Remedy, titled, type Words } from './cause.ts';
+import { type Cause, problem, type Remedy, titled, type MessageTemplate } from './cause.ts';
 
 const FILES_STAY = 'The files stay on this computer, and no longer sync';
 const SYNC_ENDED = 'Syncing has ended, and the files stay on this computer.';
@@ -8,7 +8,7 @@ const WHOLE = 'It stays one item in the group, and your changes in it stay here,
 
 function stopped<Name extends string = never>(
   remedy: Remedy | null,
-  title: string | Words<Name>,
+  title: string | MessageTemplate<Name>,
   text: string,
   notice: readonly [text: string, advice: string],
 ): Cause<Name> {
@@ -16,19 +16,19 @@ function stopped<Name extends string = never>(
 }
 
 /** Defines a cause for a full disk. The optional argument `count` is the number of files that do not fit. */
-function diskFull<Name extends string = never>(atTerminal: Words<Name>): Cause<Name> {
-  const text: Words<Name> = (args, say) => {
+function diskFull<Name extends string = never>(atTerminal: MessageTemplate<Name>): Cause<Name> {
+  const text: MessageTemplate<Name> = (args, select) => {
     const { count } = args as { readonly count?: string };
     const missing = count === undefined ? '' : count === '1' ? '1 file does not fit. ' : `${count} files do not fit. `;
     const onPage = `${missing}Free some space, or keep fewer folders here. Syncing then continues by itself`;
-    return say(atTerminal(args, say), onPage);
+    return select(atTerminal(args, select), onPage);
   };
   const notice = ['The disk is full', 'Free some space on this computer. Syncing then continues by itself.'] as const;
   return titled('This computer’s disk is full', text, { remedy: 'select', notice });
 }
 
-function waiting<Name extends string = never>(title: string | Words<Name>, text = RESUMES): Cause<Name> {
-  return titled(title, text, { severity: 'waiting', isOfOutage: true });
+function waiting<Name extends string = never>(title: string | MessageTemplate<Name>, text = RESUMES): Cause<Name> {
+  return titled(title, text, { severity: 'waiting', isOutage: true });
 }
 
 // biome-ignore format: one row for each cause
@@ -61,34 +61,34 @@ export const FOLDER_CAUSES = {
   connecting: waiting('Looking for members who have it', 'It continues by itself'),
 
   // A path.
-  forbidden: problem<'user'>('reveal', ({ user }, say) => `Your copy differs from the group's version, and you may not change this file. Ask ${user} to change it, or the owner to allow edits${say(' (mt allow_edits)')}. Delete your copy to get the group's version back`),
-  reader: problem('reveal', (_, say) => `You are a reader of this group, so your change stays on this computer. Move it out of the folder, or ask the owner to make you a member${say(' (mt change_role)')}`),
+  forbidden: problem<'user'>('reveal', ({ user }, select) => `Your copy differs from the group's version, and you may not change this file. Ask ${user} to change it, or the owner to allow edits${select(' (mt allow_edits)')}. Delete your copy to get the group's version back`),
+  reader: problem('reveal', (_, select) => `You are a reader of this group, so your change stays on this computer. Move it out of the folder, or ask the owner to make you a member${select(' (mt change_role)')}`),
   locked: problem<'user'>(null, ({ user }) => `${user} has locked it, so your change stays on this computer. If ${user} publishes a new version, yours becomes a conflict copy`),
   unshared: problem('reveal', 'This conflict copy stays on this computer. Rename it to share it, or delete it'),
   corrupt: problem('reveal', 'Its content changed without a new modification time, so it may be corrupt. Save it again to publish it'),
-  not_mounted: problem(null, (_, say) => say('The disk that was mounted here is missing or is another one. Mount it, or run the mt sync or mt keep command again to fetch its files', 'The disk that held it is missing or is another one. Connect that disk again')),
+  not_mounted: problem(null, (_, select) => select('The disk that was mounted here is missing or is another one. Mount it, or run the mt sync or mt keep command again to fetch its files', 'The disk that held it is missing or is another one. Connect that disk again')),
   special_in_the_way: problem<'rule'>('reveal', ({ rule }) => `The group has this path, and your entry here is ignored (${rule}). Move it away`),
   outside_symlink: problem(null, "The group's entry is a link that leaves the folder. Delete it on the computer that made it"),
-  collision: problem(null, (_, say) => `The group has a file with the name of one of its ${say('directories', 'folders')}. Remove one of the two${say(' with mt remove_file')}`),
-  ignored_in_the_way: problem('reveal', (_, say) => `The group has a file here, and your ${say('directory', 'folder')} still contains files that do not sync. Move them away`),
+  collision: problem(null, (_, select) => `The group has a file with the name of one of its ${select('directories', 'folders')}. Remove one of the two${select(' with mt remove_file')}`),
+  ignored_in_the_way: problem('reveal', (_, select) => `The group has a file here, and your ${select('directory', 'folder')} still contains files that do not sync. Move them away`),
   extra_in_bundle: problem<'file'>('reveal', ({ file }) => `It was shared as one item, and cannot leave or be replaced while it contains ${file}, which does not sync. Move that away`),
-  directory_in_group: problem('reveal', (_, say) => `The group has a ${say('directory', 'folder')} with this name. Rename your file`),
-  name_taken: problem('reveal', (_, say) => `The group has a different file with this name. Rename yours${say(', or publish it with mt upload_file --replace')}`),
-  replaced: problem(null, (_, say) => `Somebody else published a newer version${say('. To replace it with yours: mt upload_file --replace --force')}`),
-  removed: problem(null, (_, say) => `It was removed from the group, or its sharing was stopped. It is shared again when it changes${say(', or with mt upload_file')}`),
-  lost: problem(null, (_, say) => `No computer has its current version any more. Save a new version here, bring an earlier one back${say(' with mt restore_file')}, or remove it${say(' with mt remove_file')}`),
-  missing_there: problem(null, (_, say) => `Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file${say(' with mt remove_file')}`),
+  directory_in_group: problem('reveal', (_, select) => `The group has a ${select('directory', 'folder')} with this name. Rename your file`),
+  name_taken: problem('reveal', (_, select) => `The group has a different file with this name. Rename yours${select(', or publish it with mt upload_file --replace')}`),
+  replaced: problem(null, (_, select) => `Somebody else published a newer version${select('. To replace it with yours: mt upload_file --replace --force')}`),
+  removed: problem(null, (_, select) => `It was removed from the group, or its sharing was stopped. It is shared again when it changes${select(', or with mt upload_file')}`),
+  lost: problem(null, (_, select) => `No computer has its current version any more. Save a new version here, bring an earlier one back${select(' with mt restore_file')}, or remove it${select(' with mt remove_file')}`),
+  missing_there: problem(null, (_, select) => `Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file${select(' with mt remove_file')}`),
   failed_flush: problem(null, 'The disk failed to store it, so it is not published. Check the disk and the file, then save it again'),
   in_use: problem(null, 'A program has it open for writing. It stays on this computer until that program closes it'),
   unpurged: problem(null, 'It was purged, and its copy in the archive is deleted as soon as it can be read and no program writes to it'),
   edited_at_keeper: problem('reveal', "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version"),
   only_in_store: problem(null, 'The group does not have this version, which may be newer than a restored backup. Give the file to a member who publishes it, or move it out of the store'),
-  lost_at_keeper: problem(null, (_, say) => `The group has lost this version, and this keeper's account may not publish it. It stays here. To rescue it, copy it into the folder of a member who may, or ask the owner to let this account edit${say(' (mt change_role, mt allow_edits)')}`),
+  lost_at_keeper: problem(null, (_, select) => `The group has lost this version, and this keeper's account may not publish it. It stays here. To rescue it, copy it into the folder of a member who may, or ask the owner to let this account edit${select(' (mt change_role, mt allow_edits)')}`),
   lost_in_archive: problem<'file'>(null, ({ file }) => `The group has lost a version of this path that this keeper has only in its archive. To rescue it, move ${file} into a folder that syncs. To give it up, delete it`),
-  below_deferred: problem(null, (_, say) => `The group has a file with the name of its ${say('directory', 'folder')}. It is published in a conflict copy once this keeper has room for that file`),
+  below_deferred: problem(null, (_, select) => `The group has a file with the name of its ${select('directory', 'folder')}. It is published in a conflict copy once this keeper has room for that file`),
   changing: problem(null, 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s'),
-  too_large: problem('reveal', (_, say) => `It is larger than 8 TiB, the limit for a file. Move it away, or ignore it${say(' with mt ignore')}`),
-  unreadable: problem('reveal', (_, say) => `${say('The daemon', 'mini-torrent')} is not allowed to read it. Check its permissions`),
+  too_large: problem('reveal', (_, select) => `It is larger than 8 TiB, the limit for a file. Move it away, or ignore it${select(' with mt ignore')}`),
+  unreadable: problem('reveal', (_, select) => `${select('The daemon', 'mini-torrent')} is not allowed to read it. Check its permissions`),
   disk_error: problem<'path' | 'code'>(null, ({ path, code }) => `The system reports an error for "${path}" (${code})`),
   macos_privacy: { ...problem(null, 'macOS refuses access to it. Allow mini-torrent (or node) in System Settings > Privacy & Security > Files & Folders. If only one file is refused, unlock that in Finder'), notice: ['macOS refuses access to the folder', 'Allow it in System Settings > Privacy & Security > Files & Folders.'] },
   bad_name: problem<'why'>('reveal', ({ why }) => `${why}. Rename it`),
@@ -96,9 +96,9 @@ export const FOLDER_CAUSES = {
   windows_name: problem('rename-at-gateway', 'Windows does not allow its name. Rename it on another computer'),
   altered_name: problem('rename-at-gateway', 'This disk would refuse or alter its name, for example by dropping a final dot or changing its case. Rename it on another computer'),
   ignored_rename: problem('reveal', 'This disk ignored the rename to this name. Rename it by hand, by way of a third name'),
-  not_utf8: problem('reveal', (_, say) => `Its name ${say('is not valid UTF-8', 'has characters that other computers cannot read')}. Rename it`),
-  unicode_twin: problem('reveal', (_, say) => `Another name in its ${say('directory differs only in Unicode normalisation', 'folder looks exactly the same')}. Rename one of them`),
-  case_twin: problem('rename-at-gateway', (_, say) => `This disk cannot tell its name from another one in the same ${say('directory', 'folder')}. Rename one of them on another computer`),
+  not_utf8: problem('reveal', (_, select) => `Its name ${select('is not valid UTF-8', 'has characters that other computers cannot read')}. Rename it`),
+  unicode_twin: problem('reveal', (_, select) => `Another name in its ${select('directory differs only in Unicode normalisation', 'folder looks exactly the same')}. Rename one of them`),
+  case_twin: problem('rename-at-gateway', (_, select) => `This disk cannot tell its name from another one in the same ${select('directory', 'folder')}. Rename one of them on another computer`),
   database_in_use: problem(null, 'A program has this database open. It is updated when that program closes it'),
   database_transaction: problem(null, 'This database has an open transaction. It waits until that ends'),
   database_log: problem(null, 'This database has changes in its -wal file. It waits until the program that has it open closes it'),
@@ -107,19 +107,19 @@ export const FOLDER_CAUSES = {
   document_open: problem<'file'>(null, ({ file }) => `The group has changed this document while it is open here. It is updated when you close it, and what you save becomes a conflict copy. If it is not open, delete ${file}`),
   last_copy: problem(null, 'It stays on this computer until another one has a copy'),
   unconfirmed: problem(null, 'It stays on this computer until another one that syncs or keeps the group is online and confirms its copy'),
-  snapshot: problem<'snapshot'>(null, ({ snapshot }, say) => `It stays on this computer, because the snapshot ${snapshot} has this version, and a copy in a synced folder may be edited. It leaves once a keeper${say(' (mt keep)')} confirms its copy, or the snapshot is removed`),
+  snapshot: problem<'snapshot'>(null, ({ snapshot }, select) => `It stays on this computer, because the snapshot ${snapshot} has this version, and a copy in a synced folder may be edited. It leaves once a keeper${select(' (mt keep)')} confirms its copy, or the snapshot is removed`),
   older_daemon: problem(null, 'It stays on this computer, because the others that have it run an older release, which cannot confirm a copy. Upgrade one of them'),
-  unconfirmable: problem(null, (_, say) => `It stays on this computer, because ${say('the trackers run', 'the server runs')} an older release, with which no copy can be confirmed. ${say('Upgrade them', 'Ask whoever runs the server to upgrade it')}`),
+  unconfirmable: problem(null, (_, select) => `It stays on this computer, because ${select('the trackers run', 'the server runs')} an older release, with which no copy can be confirmed. ${select('Upgrade them', 'Ask whoever runs the server to upgrade it')}`),
   whole_ignored: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} is ignored here and has changed or is missing. Put that file back as it was, or remove the rule`),
-  whole_deselected: problem<'file'>(null, ({ file }, say) => `${WHOLE} its ${file} is not selected and has changed or is missing. Put that file back as it was, or select it${say(' with mt pin')}`),
+  whole_deselected: problem<'file'>(null, ({ file }, select) => `${WHOLE} its ${file} is not selected and has changed or is missing. Put that file back as it was, or select it${select(' with mt pin')}`),
   whole_unhashed: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} is ignored here, and the item changed before that file could be compared with the group's. Remove the rule`),
   whole_unreadable: problem<'file'>(null, ({ file }) => `${WHOLE} its ${file} cannot be read or keeps changing`),
-  changed_meanwhile: problem(null, (_, say) => `It changed on the disk while it was being synced. ${say('The daemon', 'mini-torrent')} tries again`),
-  unsyncable_bundle: problem<'rule'>(null, ({ rule }, say) => `This shared ${say('directory', 'folder')} contains ${rule}, which never syncs. ${say('Fetch it with mt download_file, and exclude it here with mt ignore', 'Download it, and ignore it here')}`),
+  changed_meanwhile: problem(null, (_, select) => `It changed on the disk while it was being synced. ${select('The daemon', 'mini-torrent')} tries again`),
+  unsyncable_bundle: problem<'rule'>(null, ({ rule }, select) => `This shared ${select('directory', 'folder')} contains ${rule}, which never syncs. ${select('Fetch it with mt download_file, and exclude it here with mt ignore', 'Download it, and ignore it here')}`),
   over_limit: problem(null, 'It would exceed a limit of the server. Whoever runs the server can raise that'),
   needs_confirmation: problem<'why'>(null, ({ why }) => `${why}. It stays on this computer until you decide`),
 
   // Why `mt free` leaves a file.
-  free_paused: problem(null, (_, say) => `The folder is paused. It leaves ${say('after --resume', 'when you resume')}`),
-  free_offline: problem(null, (_, say) => `${say('No tracker answers', 'The server does not answer')}, so no other copy can be confirmed. It leaves once one is`),
+  free_paused: problem(null, (_, select) => `The folder is paused. It leaves ${select('after --resume', 'when you resume')}`),
+  free_offline: problem(null, (_, select) => `${select('No tracker answers', 'The server does not answer')}, so no other copy can be confirmed. It leaves once one is`),
 };

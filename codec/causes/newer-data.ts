@@ -7,7 +7,7 @@ import { withCause } from './causes.ts';
  * @param code each program keeps the code that it was released with.
  * @param what the file or directory.
  */
-export function newerData(code: ErrorCode, what: string): MtError {
+export function newerDataError(code: ErrorCode, what: string): MtError {
   return new MtError(
     code,
     withCause(`A newer version of mini-torrent has written ${what}, and this version cannot read it`, 'newer_data'),

@@ -2,7 +2,6 @@
 // cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
 // forwards actions to the leader (tracker-channel.ts).
 
-import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
@@ -10,9 +9,10 @@ import { auditDaysSchema } from '../tracker/audit-rpc.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { removalPlanSchema, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
 import { addingEntries, invitationEffectsSchema, namingEntries, optionalName } from '../tracker/people-api.ts';
-import { storeCopiesSchema, storedSchema } from '../tracker/store-api.ts';
+import { storeCopiesSchema, groupStoreStatusSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
+import * as v from 'valibot';
 
 /** The tracker number in the cluster admin's certificate. */
 export const ADMIN_NUMBER = 0;
@@ -32,7 +32,7 @@ export const adminResultSchema = v.strictObject({ number: countSchema });
 export type AdminResult = v.InferOutput<typeof adminResultSchema>;
 
 /** Declares a paginated method: callers pass `next` as `after` until it is null. */
-function listing<const R extends v.ObjectEntries>(rows: R) {
+function paginated<const R extends v.ObjectEntries>(rows: R) {
   return {
     params: v.strictObject({
       after: v.nullable(v.string()),
@@ -52,7 +52,7 @@ const factorPolicySchema = v.picklist(['required', 'optional']);
 export type FactorPolicy = v.InferOutput<typeof factorPolicySchema>;
 /** A login code, and its URL at the gateway. `url` is null without a gateway. */
 const issuedCodeSchema = v.strictObject({ code: v.string(), url: v.nullable(v.string()) });
-export type IssuedCode = v.InferOutput<typeof issuedCodeSchema>;
+export type IssuedLoginCode = v.InferOutput<typeof issuedCodeSchema>;
 /**
  * The result of enabling an account. It has a login code if the account needs a second factor and has no authenticator
  * app, since its user could not log in otherwise.
@@ -113,7 +113,7 @@ export const adminApi = {
    * Lists the accounts, with the `groups` owned, the `files` shared and the bytes of their metadata. `last_seen` is in
    * Unix ms; null: never.
    */
-  users: listing({
+  users: paginated({
     users: v.array(
       v.strictObject({
         user_id: idSchema,
@@ -132,7 +132,7 @@ export const adminApi = {
       }),
     ),
   }),
-  groups: listing({
+  groups: paginated({
     groups: v.array(
       v.strictObject({
         group_id: idSchema,
@@ -140,7 +140,7 @@ export const adminApi = {
         members: countSchema,
         files: countSchema,
         display_name: optionalName,
-        stored: v.optional(storedSchema),
+        stored: v.optional(groupStoreStatusSchema),
       }),
     ),
   }),
@@ -195,7 +195,7 @@ export const adminApi = {
     }),
     result: v.strictObject({ user_id: idSchema }),
   },
-  admit_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({ stored: storedSchema }) },
+  admit_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({ stored: groupStoreStatusSchema }) },
   retire_store: { params: v.strictObject({ force: v.boolean() }), result: storeCopiesSchema },
   /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
   offer_relay: {

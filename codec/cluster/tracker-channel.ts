@@ -53,8 +53,8 @@ export const founderSchema = v.strictObject({
 export type Founder = v.InferOutput<typeof founderSchema>;
 const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64));
 
-const trackerAtSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
-export type TrackerAt = v.InferOutput<typeof trackerAtSchema>;
+const numberedTrackerSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
+export type NumberedTracker = v.InferOutput<typeof numberedTrackerSchema>;
 
 export const raftSnapshotHeaderSchema = v.strictObject({
   meta: snapshotMetaSchema,
@@ -92,7 +92,7 @@ export const channelApi = {
   join: {
     params: v.strictObject({
       cluster_id: tokenSchema,
-      members: v.optional(v.pipe(v.array(trackerAtSchema), v.maxLength(64)), []),
+      members: v.optional(v.pipe(v.array(numberedTrackerSchema), v.maxLength(64)), []),
     }),
     result: nothing,
   },
@@ -214,7 +214,7 @@ const outcomeSchema = v.variant('outcome', [
   v.strictObject({ ref: countSchema, outcome: v.literal('refused'), reason: v.pipe(v.string(), v.maxLength(64)) }),
   v.strictObject({ ref: countSchema, outcome: v.literal('unknown') }),
 ]);
-export type Outcome = v.InferOutput<typeof outcomeSchema>;
+export type ForwardedOutcome = v.InferOutput<typeof outcomeSchema>;
 export type ForwardedProposal = readonly [ref: number, data: Uint8Array, manifest: Uint8Array | null];
 /** The most commands in one frame: as many as one tracker may have pending. The frame's size is limited too. */
 const PROPOSALS_MAX = 32_768;
@@ -239,20 +239,20 @@ export function decodeProposals(payload: Uint8Array): ForwardedProposal[] {
  * complete at once.
  * @param version the other side's protocol version.
  */
-export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): Generator<Uint8Array> {
+export function* encodeOutcomes(outcomes: readonly ForwardedOutcome[], version: number): Generator<Uint8Array> {
   for (let at = 0; at < outcomes.length; at += OUTCOMES_MAX) {
-    yield encodeCbor(outcomes.slice(at, at + OUTCOMES_MAX).map((outcome) => readable(outcome, version)));
+    yield encodeCbor(outcomes.slice(at, at + OUTCOMES_MAX).map((outcome) => downgradeOutcome(outcome, version)));
   }
 }
 
 /** Maps the error to a code that the other tracker knows. */
-function readable(outcome: Outcome, version: number): Outcome {
+function downgradeOutcome(outcome: ForwardedOutcome, version: number): ForwardedOutcome {
   if (outcome.outcome !== 'applied' || outcome.reply.ok) return outcome;
   return { ...outcome, reply: { ok: false, error: MtError.fromWire(outcome.reply.error).toWire(version) } };
 }
 
 /** Decodes a `proposed` frame. @throws MtError PROTOCOL */
-export function decodeOutcomes(payload: Uint8Array): Outcome[] {
+export function decodeOutcomes(payload: Uint8Array): ForwardedOutcome[] {
   return decodeCbor(payload, lenient(outcomesSchema), 'outcomes');
 }
 

@@ -12,8 +12,8 @@ import { crc32 } from 'node:zlib';
 
 const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNKS_MAX = 512;
-export const MARK_SIZE = 8;
-const ROW_SIZE = MARK_SIZE + 4;
+export const CHUNK_PREFIX_SIZE = 8;
+const ROW_SIZE = CHUNK_PREFIX_SIZE + 4;
 export const SIGNATURES_SIZE_MAX = CHUNKS_MAX * ROW_SIZE;
 /** Larger pieces get no signatures, because computing them holds the piece in memory. */
 export const DELTA_PIECE_SIZE_MAX = 16 * 1024 * 1024;
@@ -31,8 +31,8 @@ export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Arr
   const rows = Buffer.alloc(Math.ceil(bytes.length / chunkSize) * ROW_SIZE);
   for (let at = 0, row = 0; at < bytes.length; at += chunkSize, row += ROW_SIZE) {
     const chunk = bytes.subarray(at, at + chunkSize);
-    rows.set(chunk.subarray(0, MARK_SIZE), row);
-    rows.writeUInt32BE(crc32(chunk), row + MARK_SIZE);
+    rows.set(chunk.subarray(0, CHUNK_PREFIX_SIZE), row);
+    rows.writeUInt32BE(crc32(chunk), row + CHUNK_PREFIX_SIZE);
   }
   return rows;
 }
@@ -41,7 +41,7 @@ export interface Chunk {
   /** The offset in the piece. */
   readonly offset: number;
   readonly size: number;
-  readonly mark: Buffer;
+  readonly prefix: Buffer;
   readonly checksum: number;
 }
 
@@ -54,8 +54,8 @@ export function decodeSignatures(input: Uint8Array, size: number, pieceSize: num
     const offset = i * chunkSize;
     const row = i * ROW_SIZE;
     const count = Math.min(chunkSize, size - offset);
-    const mark = signatures.subarray(row, row + Math.min(MARK_SIZE, count));
-    return { offset, size: count, mark, checksum: signatures.readUInt32BE(row + MARK_SIZE) };
+    const prefix = signatures.subarray(row, row + Math.min(CHUNK_PREFIX_SIZE, count));
+    return { offset, size: count, prefix, checksum: signatures.readUInt32BE(row + CHUNK_PREFIX_SIZE) };
   });
 }
 
@@ -64,22 +64,22 @@ const HITS_MAX = 4;
 
 /** Returns the chunk's offset in `bytes`; null if it is absent or its first bytes match too often. */
 export function findChunk(chunk: Chunk, bytes: Buffer): number | null {
-  if (isPlain(chunk.mark)) return null;
-  for (let [hit, hits] = [bytes.indexOf(chunk.mark), 0]; hit >= 0 && hits < HITS_MAX; hits++) {
-    if (isChunk(bytes.subarray(hit, hit + chunk.size), chunk)) return hit;
-    hit = bytes.indexOf(chunk.mark, hit + 1);
+  if (isRepeatedByte(chunk.prefix)) return null;
+  for (let [hit, hits] = [bytes.indexOf(chunk.prefix), 0]; hit >= 0 && hits < HITS_MAX; hits++) {
+    if (matchesChunk(bytes.subarray(hit, hit + chunk.size), chunk)) return hit;
+    hit = bytes.indexOf(chunk.prefix, hit + 1);
   }
   return null;
 }
 
 /** Reports whether the bytes are all equal. Such a run, of zeros for example, matches too many places to search for. */
-export function isPlain(mark: Buffer): boolean {
-  return mark.every((byte) => byte === mark[0]);
+export function isRepeatedByte(prefix: Buffer): boolean {
+  return prefix.every((byte) => byte === prefix[0]);
 }
 
 /** Reports whether the bytes match the chunk's signature. A match is a guess, not a verification. */
-export function isChunk(bytes: Uint8Array, { size, mark, checksum }: Chunk): boolean {
+export function matchesChunk(bytes: Uint8Array, { size, prefix, checksum }: Chunk): boolean {
   return (
-    bytes.length === size && Buffer.compare(bytes.subarray(0, mark.length), mark) === 0 && crc32(bytes) === checksum
+    bytes.length === size && Buffer.compare(bytes.subarray(0, prefix.length), prefix) === 0 && crc32(bytes) === checksum
   );
 }

@@ -65,13 +65,13 @@ export interface FileTree {
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage>;
   /**
    * Sends verified bytes to the sink, in order. If access ends, it fails without waiting for the sink.
-   * @throws MtError NO_SEEDERS, DISK_FULL, `contentGone`, or the trackers' refusal; the signal's reason; what the sink throws.
+   * @throws MtError NO_SEEDERS, DISK_FULL, `contentGoneError`, or the trackers' refusal; the signal's reason; what the sink throws.
    */
   read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
 }
 
 /** Returns the error for a version that no computer holds. Unlike NO_SEEDERS, it is permanent. */
-export function contentGone(path: string): MtError {
+export function contentGoneError(path: string): MtError {
   return new MtError('PATH_NOT_FOUND', `No computer has this version of "${path}" any more`);
 }
 
@@ -80,6 +80,6 @@ export function versionTagOf({ hash, offset }: Pick<FileNode, 'hash' | 'offset'>
   return `${hash}-${offset}`;
 }
 
-export function pagesIn(tree: FileTree, path: string, signal: AbortSignal): AsyncGenerator<TreePage> {
+export function directoryPages(tree: FileTree, path: string, signal: AbortSignal): AsyncGenerator<TreePage> {
   return pagesOf<TreePage, ListCursor>((cursor) => tree.list(path, cursor, signal));
 }

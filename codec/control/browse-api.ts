@@ -44,7 +44,7 @@ export type TrashRow = v.InferOutput<typeof trashRowSchema>;
 const foundEntrySchema = v.strictObject({ ...groupFields, ...listedEntryEntries });
 export type FoundEntry = v.InferOutput<typeof foundEntrySchema>;
 
-const ofEntry = { ...groupFields, path: pathTextSchema };
+const entryFields = { ...groupFields, path: pathTextSchema };
 const placed = v.strictObject({ path: v.string() });
 
 export const browseApi = {
@@ -62,21 +62,21 @@ export const browseApi = {
     }),
   ),
   /** This method and the next four change the two-way folder on the disk, which then publishes the change. */
-  make_directory: change(ofEntry),
-  move_entry: change({ ...ofEntry, to: pathTextSchema }),
+  make_directory: change(entryFields),
+  move_entry: change({ ...entryFields, to: pathTextSchema }),
   /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
-  add_entry: change({ ...ofEntry, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
+  add_entry: change({ ...entryFields, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
   /** Moves `source` over a small file, unless the disk or the group has another version than the one with this SHA-1. */
-  replace_entry: change({ ...ofEntry, source: pathSchema, expect_sha1: sha1TextSchema }),
+  replace_entry: change({ ...entryFields, source: pathSchema, expect_sha1: sha1TextSchema }),
   /**
    * Resolves the conflict whose copy is `path`. The losing file is archived; `both` gives the copy an ordinary name.
    */
-  resolve_conflict: change({ ...ofEntry, keep: v.picklist(['copy', 'original', 'both']) }, placed),
+  resolve_conflict: change({ ...entryFields, keep: v.picklist(['copy', 'original', 'both']) }, placed),
   /**
    * Deletes an entry. Anything but a file needs a two-way folder. `kept`: the entries in a directory that do not sync,
    * and so stay on the disk.
    */
-  delete_entry: change(ofEntry, v.strictObject({ kept: countSchema })),
+  delete_entry: change(entryFields, v.strictObject({ kept: countSchema })),
   /** Lists deletions, newest first. `total` also counts the rows beyond `limit`. */
   list_trash: read(
     { ...groupFields, limit: countSchema },

@@ -33,7 +33,7 @@ export const computerRowSchema = v.strictObject({
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 
-const ofComputer = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
+const computerFields = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
 const onlyCopies = v.array(onlyCopySchema);
 /** The number of rows omitted from `only_copies`. A gateway lists only the first rows. */
 export const unnamed = v.optional(countSchema);
@@ -50,13 +50,13 @@ const stopped = {
 export const computerApi = {
   list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
   /** Lists the files that `forget_computer` would leave without a copy. */
-  list_only_copies: read(ofComputer, v.strictObject({ only_copies: onlyCopies, unnamed })),
+  list_only_copies: read(computerFields, v.strictObject({ only_copies: onlyCopies, unnamed })),
   /**
    * Retires a computer. The user's own is retired from every group and logged out; another member's is retired from
    * this group.
    */
   forget_computer: change(
-    ofComputer,
+    computerFields,
     v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies, unnamed, ...stopped, ...stillIn }),
   ),
   /**

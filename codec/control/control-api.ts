@@ -2,35 +2,22 @@
 // them, but a command may call several, or none. Commands that the daemon only forwards to the trackers are declared in
 // logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
-import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
-import {
-  additionSchema,
-  invitationRowSchema,
-  ofGroups,
-  openedInvitationSchema,
-  optionalName,
-} from '../tracker/people-api.ts';
+import { additionSchema, invitationRowSchema, openedInvitationSchema, optionalName, invitationGroupFields } from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
-import { storedSchema, storeProblemSchema } from '../tracker/store-api.ts';
-import {
-  dialVerdictSchema,
-  passwordStatusSchema,
-  removalsHoldSchema,
-  trackerStatusSchema,
-} from '../tracker/tracker-rpc.ts';
+import { storeProblemSchema, groupStoreStatusSchema } from '../tracker/store-api.ts';
+import { dialVerdictSchema, passwordStatusSchema, removalsHoldSchema, trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
-import { careApi } from './care-api.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
-import { change, pathSchema, rate, read, wait } from './control-method.ts';
-import { ofKind, versionMethods } from './control-versions.ts';
+import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
+import { versionMethods, kindFields } from './control-versions.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
-import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
+import { invitationEntries, createdInvitationSchema } from './invitation-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
 import { linkControl } from './link-control.ts';
@@ -43,6 +30,8 @@ import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import { spaceApi } from './space-api.ts';
 import { topFolderApi } from './top-folder-api.ts';
+import { maintenanceApi } from './care-api.ts';
+import * as v from 'valibot';
 
 export const controlHelloSchema = v.strictObject({
   program: v.picklist(['mt', 'mt-peerd']),
@@ -85,7 +74,7 @@ export type ShareRow = v.InferOutput<typeof shareRowSchema>;
 
 /** The complete copies on other daemons, the group's online keepers, and how many of those have the file. */
 const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema, kept: countSchema });
-export type Copies = v.InferOutput<typeof copiesSchema>;
+export type ShareCopyCounts = v.InferOutput<typeof copiesSchema>;
 
 export const controlApi = {
   /** `similar`: another account whose name differs only in case. */
@@ -105,7 +94,7 @@ export const controlApi = {
   ),
   password_status: read({}, passwordStatusSchema),
   /** Creates an invitation. Its code contains the secret, and is returned once and stored nowhere. */
-  invite: change(invitationEntries, madeInvitationSchema),
+  invite: change(invitationEntries, createdInvitationSchema),
   /** Looks up the account of that name, and another whose name differs only in case. */
   find_user: read(
     { user_id: idSchema },
@@ -119,7 +108,7 @@ export const controlApi = {
    */
   join: change(
     { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema, ...withOtp })) },
-    v.strictObject({ user_id: idSchema, ...ofGroups }),
+    v.strictObject({ user_id: idSchema, ...invitationGroupFields }),
   ),
   /** Logs in with a code of `mt-trackerd store_code`. */
   join_as_store: change({ code: v.string() }, v.strictObject({ user_id: idSchema })),
@@ -174,7 +163,7 @@ export const controlApi = {
        * number, and initially all files.
        */
       only_here: v.optional(countSchema),
-      /** The first ONLY_HERE_NAMED files that `only_here` counts. Empty without a tracker. */
+      /** The first ONLY_HERE_LISTED_MAX files that `only_here` counts. Empty without a tracker. */
       only_here_files: v.optional(v.array(v.strictObject(fileFields))),
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
@@ -195,7 +184,7 @@ export const controlApi = {
     }),
   ),
 
-  ...methodsOf(userCommands, wait),
+  ...methodsOf(userCommands, timeoutField),
 
   /** Lists groups, the user's own first. `part` filters by a substring of the name. */
   list_groups: read(
@@ -210,7 +199,7 @@ export const controlApi = {
           /** An admin's standing is `member`. */
           admin: v.optional(v.boolean()),
           /** Only for a team group. */
-          stored: v.optional(storedSchema),
+          stored: v.optional(groupStoreStatusSchema),
           store_problem: v.optional(storeProblemSchema),
           display_name: optionalName,
           added: v.optional(additionSchema),
@@ -232,7 +221,7 @@ export const controlApi = {
       ),
       /** Every member may replace, restore and remove the group's files. */
       everyone_edits: v.optional(v.boolean()),
-      stored: v.optional(storedSchema),
+      stored: v.optional(groupStoreStatusSchema),
       store_problem: v.optional(storeProblemSchema),
       /** Since rules 7. */
       is_team: v.optional(v.boolean()),
@@ -300,7 +289,7 @@ export const controlApi = {
       },
       v.strictObject({
         ...fileFields,
-        ...ofKind,
+        ...kindFields,
         version: v.optional(countSchema),
         size: countSchema,
         sha1: v.string(),
@@ -383,7 +372,7 @@ export const controlApi = {
     ...read({ ...fileFields, copies: v.nullable(countSchema) }, copiesSchema),
     event: copiesSchema,
   },
-  ...careApi,
+  ...maintenanceApi,
   ...keepApi,
   ...folderApi,
   ...topFolderApi,

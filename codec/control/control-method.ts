@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 import { PATH_LENGTH_MAX } from '../limits.ts';
-import { nothing } from '../tracker/logged-commands.ts';
+import { emptySchema } from '../tracker/logged-commands.ts';
 
 /** An absolute path. */
 export const pathSchema = v.pipe(
@@ -13,16 +13,16 @@ export const pathSchema = v.pipe(
   v.check((path) => !path.includes('\0'), 'a path'),
 );
 /** How long the daemon may wait for a quorum, in ms; absent: its default of 10 s. */
-export const wait = { timeout_ms: v.optional(countSchema) };
+export const timeoutField = { timeout_ms: v.optional(countSchema) };
 /** A rate limit in bytes per second; 0 for none. */
 export const rate = countSchema;
 
 /** Declares a mutating method. If its response is lost, the outcome is unknown. */
-export function change<const E extends v.ObjectEntries, R extends v.GenericSchema = typeof nothing>(
+export function change<const E extends v.ObjectEntries, R extends v.GenericSchema = typeof emptySchema>(
   entries: E,
   result?: R,
 ) {
-  return { params: v.strictObject({ ...wait, ...entries }), result: (result ?? nothing) as R };
+  return { params: v.strictObject({ ...timeoutField, ...entries }), result: (result ?? emptySchema) as R };
 }
 
 /** Declares a read-only or idempotent method, which is safe to repeat. */

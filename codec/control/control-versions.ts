@@ -9,7 +9,7 @@ import { browseApi } from './browse-api.ts';
 import { read } from './control-method.ts';
 
 /** The fields that only a directory's row has, so that a plain file's row keeps its original shape. */
-export const ofKind = {
+export const kindFields = {
   /** `directory`, or a kind that a newer daemon has added. */
   kind: v.optional(v.pipe(v.string(), v.maxLength(32))),
   /** Bytes of all files of the directory. */
@@ -19,7 +19,7 @@ export const ofKind = {
 /** A row of list_files. */
 const listedRow = {
   file_name: fileNameSchema,
-  ...ofKind,
+  ...kindFields,
   /** The download size. For a directory, it includes the tree document. */
   size: countSchema,
   sha1: v.string(),
@@ -42,14 +42,14 @@ const listedRow = {
 const pagedRow = { ...listedRow, sha1: sha1Schema };
 export type FilesPage = Columns<Row<typeof pagedRow>>;
 
-export function pageOf(files: readonly Row<typeof listedRow>[]): FilesPage {
+export function toFilesPage(files: readonly Row<typeof listedRow>[]): FilesPage {
   return toColumns(
     pagedRow,
     files.map((row) => ({ ...row, sha1: Buffer.from(row.sha1, 'hex') })),
   );
 }
 
-export function filesIn(page: FilesPage): Row<typeof listedRow>[] {
+export function fromFilesPage(page: FilesPage): Row<typeof listedRow>[] {
   return toRows<Row<typeof pagedRow>>(page).map((row) => ({ ...row, sha1: Buffer.from(row.sha1).toString('hex') }));
 }
 

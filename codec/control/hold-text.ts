@@ -1,14 +1,14 @@
 // Describes the changes that a folder's guard holds back, for the daemon's errors and for `mt`.
-import type { Hold } from './folder-api.ts';
+import type { GuardHold } from './folder-api.ts';
 
 /** Formats a hold's counts: `254 deleted, 3 overwritten, 1 new or renamed`. */
-export function heldChanges({ deleted, overwritten, added }: Hold): string {
+export function formatHeldChanges({ deleted, overwritten, added }: GuardHold): string {
   const counts = Object.entries({ deleted, overwritten, 'new or renamed': added }).filter(([, count]) => count > 0);
   return counts.map(([what, count]) => `${count} ${what}`).join(', ') || 'no files';
 }
 
-export function describeHold(hold: Hold): string {
-  return `The guard has stopped publishing a mass change (${heldChanges(hold)})`;
+export function describeHold(hold: GuardHold): string {
+  return `The guard has stopped publishing a mass change (${formatHeldChanges(hold)})`;
 }
 
 export function holdAdvice(groupId: string): string {

@@ -1,5 +1,5 @@
 // The lines of `mt-trackerd inventory`, which `mt offsite` reads through a pipe. All groups come first.
-import type { Stored } from '../tracker/store-api.ts';
+import type { GroupStoreStatus } from '../tracker/store-api.ts';
 
 export interface InventoryGroup {
   readonly kind: 'group';
@@ -10,7 +10,7 @@ export interface InventoryGroup {
   /** Unix ms. */
   readonly created_at: number;
   /** Only for a team group. */
-  readonly stored?: Stored;
+  readonly stored?: GroupStoreStatus;
   /** Whether the store is a member of the group, even if it is logged out. */
   readonly has_seat: boolean;
 }

@@ -4,7 +4,7 @@ import { invitationIdSchema } from '../auth/invitation.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { roleSchema } from '../tracker/lock-api.ts';
-import { furtherGroupsSchema, ofGroups } from '../tracker/people-api.ts';
+import { furtherGroupsSchema, invitationGroupFields } from '../tracker/people-api.ts';
 
 export const invitationEntries = {
   group_id: v.nullable(idSchema),
@@ -15,12 +15,12 @@ export const invitationEntries = {
   further_groups: v.optional(furtherGroupsSchema),
 };
 
-export const madeInvitationSchema = v.strictObject({
+export const createdInvitationSchema = v.strictObject({
   code: v.string(),
   /** The invitation's URL at the gateway; null without a gateway. A daemon before 0.5.0 omits it. */
   url: v.optional(v.nullable(v.string())),
   invitation_id: invitationIdSchema,
-  ...ofGroups,
+  ...invitationGroupFields,
   uses: countSchema,
   expires_at: countSchema,
   /** The trackers are reachable only from this computer, so the code works only here. */

@@ -4,9 +4,9 @@ import { causeEntries } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
 import { groupFields } from '../tracker/logged-commands.ts';
 import { change, pathSchema, read } from './control-method.ts';
-import { ofEnded } from './folder-api.ts';
+import { endedFolderField } from './folder-api.ts';
 
-const how = {
+const keeperOptions = {
   /** The quota in bytes, or null for no limit. */
   room: v.nullable(countSchema),
   /** Keep only files that fewer than this many other keepers have; null for all. */
@@ -18,8 +18,8 @@ const how = {
 export const keepApi = {
   /** Makes this daemon a keeper of the group. Repeating it changes the directory or the options. */
   keep: change(
-    { ...groupFields, path: pathSchema, ...how },
-    v.strictObject({ ...groupFields, directory: v.string(), ...how, new_keep: v.boolean(), ...ofEnded }),
+    { ...groupFields, path: pathSchema, ...keeperOptions },
+    v.strictObject({ ...groupFields, directory: v.string(), ...keeperOptions, new_keep: v.boolean(), ...endedFolderField }),
   ),
   show_kept: read(
     {},

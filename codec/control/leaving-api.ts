@@ -10,16 +10,16 @@ import { change, read } from './control-method.ts';
  * The current files that only the leaving computers have. null: the trackers could not determine them. A daemon before
  * 0.5.0 omits the field.
  */
-const named = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed };
+const onlyCopiesFields = { only_copies: v.optional(v.nullable(v.array(onlyCopySchema))), unnamed };
 
 export const leavingApi = {
   /**
    * Previews the `only_copies` of the methods below. `user_id`: for all computers of that member; null: for this
    * computer.
    */
-  list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(named)),
-  remove_member: change({ ...groupFields, user_id: idSchema }, v.strictObject({ ...named, ...removedEntries })),
-  leave_group: change(groupFields, v.strictObject(named)),
-  unsync: change(groupFields, v.strictObject({ ...groupFields, path: v.string(), ...named })),
-  unkeep: change(groupFields, v.strictObject({ ...groupFields, directory: v.string(), ...named })),
+  list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(onlyCopiesFields)),
+  remove_member: change({ ...groupFields, user_id: idSchema }, v.strictObject({ ...onlyCopiesFields, ...removedEntries })),
+  leave_group: change(groupFields, v.strictObject(onlyCopiesFields)),
+  unsync: change(groupFields, v.strictObject({ ...groupFields, path: v.string(), ...onlyCopiesFields })),
+  unkeep: change(groupFields, v.strictObject({ ...groupFields, directory: v.string(), ...onlyCopiesFields })),
 };

@@ -22,7 +22,7 @@ const disclosureEntries = {
 const disclosureSchema = v.strictObject(disclosureEntries);
 export type Disclosure = v.InferOutput<typeof disclosureSchema>;
 
-const madeLinkSchema = v.strictObject({
+const createdLinkSchema = v.strictObject({
   link_id: linkIdSchema,
   url: v.string(),
   download_url: v.string(),
@@ -37,7 +37,7 @@ const madeLinkSchema = v.strictObject({
   file_url: v.optional(v.nullable(v.string())),
   ...v.partial(disclosureSchema).entries,
 });
-export type MadeLink = v.InferOutput<typeof madeLinkSchema>;
+export type CreatedLink = v.InferOutput<typeof createdLinkSchema>;
 
 const ignoredUploadSchema = v.strictObject({ path: pathTextSchema, rule: v.string() });
 export type IgnoredUpload = v.InferOutput<typeof ignoredUploadSchema>;
@@ -48,7 +48,7 @@ export const linkControl = {
    * Creates a link. The daemon generates the secret, which appears only in this response. It may publish and copy files
    * first, so the call has no deadline.
    */
-  create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, madeLinkSchema),
+  create_link: change({ ...newLinkEntries, password: linkPasswordSchema }, createdLinkSchema),
   /**
    * Lists a group's links. `check` also finds the files of fixed links that no computer has; `thorough` checks beyond a
    * link's first entries, which takes longer.

@@ -8,33 +8,33 @@ import { healthSchema } from '../tracker/health.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
 import { grantedRoleSchema } from '../tracker/logged-commands.ts';
 import {
-  forgettingPlanSchema,
+  retirementPlanSchema,
   groupRowSchema,
   leavingPlanSchema,
   linkRowSchema,
-  ofPart,
+  substringFilterFields,
   personSchema,
   removalPlanSchema,
   resetEntries,
   roleSchema,
   suspensionPlanSchema,
 } from '../tracker/operator-rpc.ts';
-import { storedSchema } from '../tracker/store-api.ts';
+import { groupStoreStatusSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import { auditEventSchema } from './audit-api.ts';
 import { COMPUTER_ID_LENGTH, computerRowSchema } from './computer-api.ts';
 import { change, read } from './control-method.ts';
-import { invitationEntries, madeInvitationSchema } from './invitation-api.ts';
+import { invitationEntries, createdInvitationSchema } from './invitation-api.ts';
 
-const ofUser = { user_id: idSchema };
+const userFields = { user_id: idSchema };
 /** Proceed even if a group is deleted, files are lost, or the server's personal daemon is logged out. */
 const yes = v.optional(v.boolean());
 /** `dry_run` returns the same result, and changes nothing. */
 const planned = { yes, dry_run: v.optional(v.boolean()) };
 /** A login code, and its URL at the gateway. `url` is null without a gateway. */
-const ofLoginCode = { login_code: v.string(), url: v.nullable(v.string()) };
+const loginCodeFields = { login_code: v.string(), url: v.nullable(v.string()) };
 /** A login code that is present if the account needs a second factor and has no authenticator app. */
-const ofNeededCode = v.partial(v.strictObject(ofLoginCode)).entries;
+const optionalLoginCodeFields = v.partial(v.strictObject(loginCodeFields)).entries;
 
 /** Declares a paginated method: callers pass `next` as `after` until it is null. */
 function page<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(entries: E, rows: R) {
@@ -52,38 +52,38 @@ export const operatorApi = {
    * Returns the cluster's status and the server's health. It needs only the role. `server` is null without `mt server`.
    */
   operator_status: read({}, v.strictObject({ ...trackerStatusSchema.entries, server: v.nullable(healthSchema) })),
-  operator_people: page(ofPart, { people: v.array(personSchema) }),
-  operator_groups: page(ofPart, { groups: v.array(groupRowSchema) }),
+  operator_people: page(substringFilterFields, { people: v.array(personSchema) }),
+  operator_groups: page(substringFilterFields, { groups: v.array(groupRowSchema) }),
   operator_computers: page({ user_id: v.nullable(idSchema) }, { computers: v.array(computerRowSchema) }),
   operator_links: page({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
   /** Lists the audit trail. `head` is the log's `INDEX:HASH`. A page may be short although more follow. */
   operator_audit: page(auditFilterEntries, { events: v.array(auditEventSchema), head: v.string() }),
 
-  operator_suspend: change({ ...ofUser, ...planned }, suspensionPlanSchema),
+  operator_suspend: change({ ...userFields, ...planned }, suspensionPlanSchema),
   operator_forget: change(
-    { ...ofUser, computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)), stolen: v.boolean(), ...planned },
-    forgettingPlanSchema,
+    { ...userFields, computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)), stolen: v.boolean(), ...planned },
+    retirementPlanSchema,
   ),
   operator_revoke_link: change({ link_id: linkIdSchema }),
   /** Removes a member from a group. It needs a code only if files would be lost. */
-  operator_remove_member: change({ group_id: idSchema, ...ofUser, ...planned, ...withOtp }, leavingPlanSchema),
+  operator_remove_member: change({ group_id: idSchema, ...userFields, ...planned, ...withOtp }, leavingPlanSchema),
 
   /** Adds a user to a group. With `role`, it also changes an existing member's role. */
   operator_add_member: change(
-    { group_id: idSchema, ...ofUser, role: v.optional(grantedRoleSchema), ...withOtp },
-    v.strictObject({ group_id: idSchema, ...ofUser, role: grantedRoleSchema }),
+    { group_id: idSchema, ...userFields, role: v.optional(grantedRoleSchema), ...withOtp },
+    v.strictObject({ group_id: idSchema, ...userFields, role: grantedRoleSchema }),
   ),
-  operator_invite: change({ ...invitationEntries, ...withOtp }, madeInvitationSchema),
+  operator_invite: change({ ...invitationEntries, ...withOtp }, createdInvitationSchema),
   operator_store: change(
     { group_id: idSchema, ...withOtp },
-    v.strictObject({ group_id: idSchema, stored: storedSchema }),
+    v.strictObject({ group_id: idSchema, stored: groupStoreStatusSchema }),
   ),
-  operator_resume: change({ ...ofUser, ...withOtp }, v.strictObject({ ...ofUser, ...ofNeededCode })),
-  operator_remove: change({ ...ofUser, successor: v.nullable(idSchema), ...planned, ...withOtp }, removalPlanSchema),
+  operator_resume: change({ ...userFields, ...withOtp }, v.strictObject({ ...userFields, ...optionalLoginCodeFields })),
+  operator_remove: change({ ...userFields, successor: v.nullable(idSchema), ...planned, ...withOtp }, removalPlanSchema),
   /** Resets a password. Without `password`, it generates one and returns it. */
   operator_reset_password: change(
-    { ...ofUser, password: v.optional(passwordSchema), yes, ...withOtp },
-    v.strictObject({ ...ofUser, password: v.optional(v.string()), ...ofNeededCode, ...resetEntries }),
+    { ...userFields, password: v.optional(passwordSchema), yes, ...withOtp },
+    v.strictObject({ ...userFields, password: v.optional(v.string()), ...optionalLoginCodeFields, ...resetEntries }),
   ),
-  operator_reset_second_factor: change({ ...ofUser, yes, ...withOtp }, v.strictObject({ ...ofUser, ...ofLoginCode })),
+  operator_reset_second_factor: change({ ...userFields, yes, ...withOtp }, v.strictObject({ ...userFields, ...loginCodeFields })),
 };

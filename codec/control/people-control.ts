@@ -1,6 +1,6 @@
 // The control API for reading the user's groups, colleagues and display names. Part of control-api.ts.
 import * as v from 'valibot';
-import { colleagueSchema, namedSchema, ofDisplayName, ownGroupSchema } from '../tracker/people-api.ts';
+import { colleagueSchema, nameSubjectSchema, displayNameFields, ownGroupSchema } from '../tracker/people-api.ts';
 import { read } from './control-method.ts';
 
 export const peopleControl = {
@@ -8,5 +8,5 @@ export const peopleControl = {
   /** Lists the user and the members of the user's groups: the first 1,000 by id. */
   list_colleagues: read({}, v.strictObject({ colleagues: v.array(colleagueSchema) })),
   /** Returns a display name. Reading the server's name needs no login. */
-  find_display_name: read({ of: namedSchema }, v.strictObject(ofDisplayName)),
+  find_display_name: read({ of: nameSubjectSchema }, v.strictObject(displayNameFields)),
 };

@@ -16,11 +16,11 @@ const firstSyncSchema = v.strictObject({
   /** Present if the directory has a .gitignore, and the group does not apply those. */
   unused_gitignore: v.optional(v.strictObject({ owner: idSchema, may_turn_on: v.boolean() })),
 });
-export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
+export type FirstSyncPreview = v.InferOutput<typeof firstSyncSchema>;
 
 /** An example for a finding: a file, or a renamed directory. Both paths of a directory end in `/`. */
 const exampleSchema = v.strictObject({ path: v.string(), group_path: v.optional(v.string()), files: countSchema });
-export type Example = v.InferOutput<typeof exampleSchema>;
+export type FindingExample = v.InferOutput<typeof exampleSchema>;
 
 /** The local files of one kind and outcome. */
 const findingSchema = v.strictObject({
@@ -32,7 +32,7 @@ const findingSchema = v.strictObject({
   /** A sample of these files. */
   paths: v.array(exampleSchema),
 });
-export type Finding = v.InferOutput<typeof findingSchema>;
+export type ComparisonFinding = v.InferOutput<typeof findingSchema>;
 
 const comparisonSchema = v.strictObject({
   findings: v.array(findingSchema),
@@ -43,7 +43,7 @@ const comparisonSchema = v.strictObject({
   /** The directory is or was a folder of the group, so its bases decide the outcomes instead. */
   has_synced: v.boolean(),
 });
-export type Comparison = v.InferOutput<typeof comparisonSchema>;
+export type DirectoryComparison = v.InferOutput<typeof comparisonSchema>;
 
 export const previewApi = {
   /** Compares a directory's files with the group's. Without `whole`, it has the same file limit as `preview_sync`. */

@@ -18,7 +18,7 @@ const purgedSchema = v.strictObject({
   /** Computers whose daemon is too old to purge. */
   older: computers,
 });
-export type Purged = v.InferOutput<typeof purgedSchema>;
+export type PurgeResult = v.InferOutput<typeof purgedSchema>;
 
 export const purgeApi = {
   remove_directory: change(pathFields, v.strictObject({ files: countSchema })),

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { fileNodeSchema, listCursorSchema, treeNodeSchema, treePageSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema } from '../ids.ts';
-import { groupFields, nothing } from '../tracker/logged-commands.ts';
+import { groupFields, emptySchema } from '../tracker/logged-commands.ts';
 import { momentSchema } from '../tracker/rewind-rpc.ts';
 import { read } from './control-method.ts';
 
@@ -19,7 +19,7 @@ const thumbnailSchema = v.strictObject({
   /** Present only if `large` was requested. */
   has_heic_decoder: v.optional(v.boolean()),
 });
-export type ThumbnailAnswer = v.InferOutput<typeof thumbnailSchema>;
+export type ThumbnailResult = v.InferOutput<typeof thumbnailSchema>;
 
 export const readApi = {
   resolve_moment: read({ ...groupFields, moment: momentSchema }, v.strictObject({ revision: countSchema })),
@@ -30,9 +30,9 @@ export const readApi = {
    * Sends the range in `bytes` frames, and then responds. The frames carry no call id and the socket provides
    * back-pressure, so each read needs its own connection. `timeout_ms` also bounds each wait for a holder.
    */
-  read_file: read({ ...groupFields, file: fileNodeSchema, first: countSchema, length: countSchema }, nothing),
+  read_file: read({ ...groupFields, file: fileNodeSchema, first: countSchema, length: countSchema }, emptySchema),
   /** Returns the thumbnail of a file's current version. `large`: uncropped, for the viewer. */
   read_thumbnail: read({ ...groupFields, path: pathTextSchema, large: v.optional(v.boolean()) }, thumbnailSchema),
   /** Sets the size of the read cache in bytes, for later runs too. */
-  resize_cache: read({ size: countSchema }, nothing),
+  resize_cache: read({ size: countSchema }, emptySchema),
 } as const;

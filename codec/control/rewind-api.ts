@@ -30,9 +30,9 @@ const rewoundSchema = v.strictObject({
   /** Restored to an older version than the exact one, which was thinned out. */
   thinned: pathsSchema,
 });
-export type Rewound = v.InferOutput<typeof rewoundSchema>;
+export type RewindResult = v.InferOutput<typeof rewoundSchema>;
 
-const ofSnapshot = { ...groupFields, name: idSchema };
+const snapshotFields = { ...groupFields, name: idSchema };
 
 export const rewindApi = {
   /**
@@ -64,7 +64,7 @@ export const rewindApi = {
   ),
   /** Sets the archive's size limit. null restores the default. */
   limit_archive: change({ ...groupFields, bytes: v.nullable(countSchema) }),
-  snapshot: change(ofSnapshot, snapshotRowSchema),
+  snapshot: change(snapshotFields, snapshotRowSchema),
   /** Returns the request's arrival time in Unix ms, by the leader's clock, which dates all changes. */
   tracker_time: read({}, v.strictObject({ now: countSchema })),
   /** Lists only the names. Unlike `list_snapshots`, it does not read the snapshots. */
@@ -74,7 +74,7 @@ export const rewindApi = {
    * Downloads a snapshot into a directory. `check` only compares, and fails with INTEGRITY if the directory differs.
    */
   download_snapshot: change(
-    { ...ofSnapshot, directory: pathSchema, check: v.boolean() },
+    { ...snapshotFields, directory: pathSchema, check: v.boolean() },
     v.strictObject({ files: countSchema, size: countSchema }),
   ),
 } as const;

@@ -13,7 +13,7 @@ import { SELECTED_PATHS_MAX, selectionSchema } from './folder-api.ts';
 const amountEntries = { files: countSchema, size: countSchema };
 
 /** Paths in a group; '' is the root. */
-const ofPaths = {
+const pathsFields = {
   ...groupFields,
   paths: v.pipe(v.array(v.union([v.literal(''), groupPathSchema])), v.maxLength(SELECTED_PATHS_MAX)),
 };
@@ -28,7 +28,7 @@ const freedSchema = v.strictObject({
   /** The freed files that only one computer has now. Absent if the trackers did not respond. */
   single_copy: v.optional(v.strictObject(amountEntries)),
 });
-export type Freed = v.InferOutput<typeof freedSchema>;
+export type FreeResult = v.InferOutput<typeof freedSchema>;
 
 const sizeRowSchema = v.strictObject({
   path: pathTextSchema,
@@ -54,16 +54,16 @@ const firstFetchSchema = v.strictObject({
   /** A smaller selection that fits. null if the files fit, or there is no short selection. */
   offer: v.nullable(v.strictObject({ selection: selectionSchema, ...amountEntries })),
 });
-export type FirstFetch = v.InferOutput<typeof firstFetchSchema>;
+export type FirstFetchPreview = v.InferOutput<typeof firstFetchSchema>;
 
 export const spaceApi = {
   /**
    * Adds the paths to the folder's selection, and unless `detach` waits until the folder has them. `timeout_ms` bounds
    * a stall. The totals cover the group's files at these paths; `missing` is the bytes that the folder lacked.
    */
-  pin: change({ ...ofPaths, detach: v.boolean() }, v.strictObject({ ...amountEntries, missing: countSchema })),
+  pin: change({ ...pathsFields, detach: v.boolean() }, v.strictObject({ ...amountEntries, missing: countSchema })),
   /** Removes the paths from the folder's selection, and waits until each file is evicted or has a reason to stay. */
-  free: change(ofPaths, freedSchema),
+  free: change(pathsFields, freedSchema),
   /** Lists sizes: one page of a directory, or a file's single entry. */
   list_sizes: read(
     { ...groupFields, path: pathTextSchema, cursor: v.nullable(listCursorSchema) },

@@ -26,15 +26,15 @@ export interface TeamGroups {
  * The requests that a program may send to the supervisor, with their results. The response is one line on the program's
  * stdin: `{ result }` or `{ error }`.
  */
-export interface Questions {
+export interface SupervisorRequests {
   /** From the store. */
   store_code: { readonly code: string };
   /** From the tracker. */
   health: Health;
 }
-export type Answer<Q extends keyof Questions> = { readonly result: Questions[Q] } | { readonly error: ErrorWire };
+export type SupervisorResponse<Q extends keyof SupervisorRequests> = { readonly result: SupervisorRequests[Q] } | { readonly error: ErrorWire };
 
-export interface Report {
+export interface ProgramReport {
   readonly ready?: true;
   /** The program's release. Sent before `ready` or with it. */
   readonly version?: string;
@@ -65,7 +65,7 @@ export interface Report {
   /** From a member's daemon: the fingerprint of its key. */
   readonly daemon_key?: string;
   /** A request to the supervisor. A program has at most one outstanding. */
-  readonly question?: keyof Questions;
+  readonly question?: keyof SupervisorRequests;
   /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
   readonly store_problem?: string | null;
   /** With it: why the store does not move to its new directory. */

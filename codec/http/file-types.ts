@@ -68,12 +68,12 @@ function extensionOf(path: string): string {
  * Returns a preview's media type. Anything but pictures, audio and video is plain text, including HTML and PDF, whose
  * scripts a browser would run.
  */
-export function mediaTypeOf(path: string): string {
+export function previewMediaTypeOf(path: string): string {
   return MEDIA_TYPES.get(extensionOf(path)) ?? 'text/plain; charset=utf-8';
 }
 
 /** Returns an attachment's media type, by which apps choose an icon and a viewer. */
-export function declaredTypeOf(path: string): string {
+export function attachmentMediaTypeOf(path: string): string {
   const extension = extensionOf(path);
   return MEDIA_TYPES.get(extension) ?? OTHER_TYPES.get(extension) ?? 'application/octet-stream';
 }

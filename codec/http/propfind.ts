@@ -1,10 +1,10 @@
 // The XML of PROPFIND (RFC 4918 §9.1): the requested properties, and the response for one file or directory.
 import { type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
-import { lastName } from '../group-path.ts';
-import { declaredTypeOf } from './file-types.ts';
+import { leafName } from '../group-path.ts';
+import { attachmentMediaTypeOf } from './file-types.ts';
 import { httpDate } from './send-file.ts';
-import { childOf, DAV, emptyElement, escapeXml, malformed, parseXml, XML_START, type XmlName } from './xml.ts';
+import { childOf, DAV, emptyElement, escapeXml, malformedXmlError, parseXml, XML_START, type XmlName } from './xml.ts';
 
 export const OWNCLOUD = 'http://owncloud.org/ns';
 /**
@@ -34,7 +34,7 @@ export interface Quota {
 export const EXCLUSIVE_WRITE = '<D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>';
 
 /** What a PROPFIND requests: all properties, only their names, or a list. */
-export type Wanted = 'allprop' | 'propname' | readonly XmlName[];
+export type RequestedProperties = 'allprop' | 'propname' | readonly XmlName[];
 
 const PREFIXES = new Map([
   [DAV, 'D'],
@@ -44,10 +44,10 @@ const PREFIXES = new Map([
 /** The properties by their prefixed names, as XML; null if a node lacks one. */
 const PROPERTIES = new Map<string, (node: TreeNode, locks?: Locks, quota?: Quota) => string | null>([
   ['D:resourcetype', ({ kind }) => (kind === 'directory' ? '<D:collection/>' : '')],
-  ['D:displayname', ({ path }) => escapeXml(lastName(path))],
+  ['D:displayname', ({ path }) => escapeXml(leafName(path))],
   ['D:getlastmodified', ({ changed_at }) => httpDate(changed_at)],
   ['D:getcontentlength', (node) => (node.kind === 'file' ? String(node.size) : null)],
-  ['D:getcontenttype', ({ kind, path }) => (kind === 'file' ? declaredTypeOf(path) : null)],
+  ['D:getcontenttype', ({ kind, path }) => (kind === 'file' ? attachmentMediaTypeOf(path) : null)],
   ['D:getetag', (node) => (node.kind === 'file' ? `"${versionTagOf(node)}"` : null)],
   [
     'D:supportedlock',
@@ -67,29 +67,29 @@ const PROPERTIES = new Map<string, (node: TreeNode, locks?: Locks, quota?: Quota
 ]);
 
 /** Parses the body of a PROPFIND. @throws MtError INVALID_ARGUMENT, TOO_LARGE */
-export function parsePropfind(body: Buffer): Wanted {
+export function parsePropfind(body: Buffer): RequestedProperties {
   const root = parseXml(body, 'propfind');
   if (!root || childOf(root, 'allprop')) return 'allprop';
   if (childOf(root, 'propname')) return 'propname';
   const names = childOf(root, 'prop')?.children;
-  if (!names) throw malformed('propfind');
+  if (!names) throw malformedXmlError('propfind');
   if (names.map(emptyElement).join('').length > NAMES_SIZE_MAX) {
     throw new MtError('TOO_LARGE', 'The request names too many properties');
   }
   return names;
 }
 
-export function wantsLocks(wanted: Wanted): boolean {
+export function wantsLocks(wanted: RequestedProperties): boolean {
   return typeof wanted === 'string' || wanted.some(({ uri, local }) => uri === DAV && local === 'lockdiscovery');
 }
 
 /** Reports whether the quota is requested. RFC 4331 §2 excludes it from `allprop`. */
-export function wantsQuota(wanted: Wanted): boolean {
+export function wantsQuota(wanted: RequestedProperties): boolean {
   return typeof wanted === 'string' ? wanted === 'propname' : wanted.some(({ local }) => local.startsWith('quota-'));
 }
 
 /** Returns the `response` element for one node. @param href percent-encoded. */
-export function responseXml(node: TreeNode, href: string, wanted: Wanted, locks?: Locks, quota?: Quota): string {
+export function responseXml(node: TreeNode, href: string, wanted: RequestedProperties, locks?: Locks, quota?: Quota): string {
   const names =
     typeof wanted === 'string'
       ? [...PROPERTIES.keys()]

@@ -88,14 +88,14 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
  * mistake a part for the whole.
  */
 export function sendError(response: ServerResponse, error: MtError): void {
-  if (response.headersSent) return cutConnection(response);
+  if (response.headersSent) return resetConnection(response);
   const status = STATUS_OF[error.code] ?? 503;
   if (status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
   sendText(response, status, `${error.message}.`);
 }
 
-/** Records the TCP socket below a TLS socket, which `cutConnection` needs: Node can reset only the former. */
-export function noteTransport(socket: Socket, transport: Socket): void {
+/** Records the TCP socket below a TLS socket, which `resetConnection` needs: Node can reset only the former. */
+export function recordTransport(socket: Socket, transport: Socket): void {
   transports.set(socket, transport);
 }
 
@@ -103,7 +103,7 @@ export function noteTransport(socket: Socket, transport: Socket): void {
  * Aborts a response, with a TCP reset if possible. A reset also discards what the kernel would still deliver to a slow
  * client.
  */
-export function cutConnection(response: ServerResponse): void {
+export function resetConnection(response: ServerResponse): void {
   const transport = response.socket && (transports.get(response.socket) ?? response.socket);
   const isTcp = transport?.remotePort !== undefined && !(transport instanceof TLSSocket);
   if (isTcp && !transport.destroyed) transport.resetAndDestroy();

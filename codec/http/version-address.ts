@@ -10,7 +10,7 @@ const HASH_DIGITS = 24;
 /** A file's or a directory's version in a link's URL. `offset` is the file's position in a bundle. */
 export type Version = { readonly hash: string; readonly offset?: number } | { readonly revision: number };
 
-export function versionWordOf(version: Version): string {
+export function versionSegmentOf(version: Version): string {
   if ('revision' in version) return `r${version.revision}`;
   return version.hash.slice(0, HASH_DIGITS) + (version.offset ? `-${version.offset}` : '');
 }
@@ -25,5 +25,5 @@ export function versionUrlOf(downloadUrl: string, path: string, version: Version
   const encode = (name: string) =>
     encodeURIComponent(name).replaceAll(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
   const names = path.split('/').map(encode).join('/') + ('revision' in version ? '.zip' : '');
-  return downloadUrl.replace(/\/d\/(\w+)$/, (_, secret) => `/f/${secret}/${versionWordOf(version)}/${names}`);
+  return downloadUrl.replace(/\/d\/(\w+)$/, (_, secret) => `/f/${secret}/${versionSegmentOf(version)}/${names}`);
 }

@@ -1,12 +1,12 @@
 // The read methods of WebDAV (RFC 4918) over a `FileTree`. The caller listens, authenticates, authorises and limits
 // connections. The gateway adds the write methods (daemon/gateway/dav/).
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type FileTree, pagesIn, type TreeNode } from '../content/file-tree.ts';
+import { type FileTree, directoryPages, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';
 import { orNull } from '../or-null.ts';
-import { declaredTypeOf } from './file-types.ts';
+import { attachmentMediaTypeOf } from './file-types.ts';
 import {
   FINITE_DEPTH_ERROR,
   MULTISTATUS_END,
@@ -49,7 +49,7 @@ export async function serveWebDav(
   let node: TreeNode | null = null;
   try {
     const { method = '' } = request;
-    if (method === 'OPTIONS') return answerOptions(response);
+    if (method === 'OPTIONS') return respondToOptions(response);
     if (!READ_METHODS.includes(method)) return refuseMethod(response, 'This drive is read-only.');
     const wanted = method === 'PROPFIND' ? parsePropfind(await readBody(request)) : null;
     node = await share.tree.find(pathOfUrl(request, share.base), signal);
@@ -70,7 +70,7 @@ export async function serveWebDav(
         'OPTIONS, HEAD, PROPFIND',
       );
     // Members choose the content, so a browser must never render it.
-    response.setHeader('content-type', declaredTypeOf(node.path)).setHeader('content-disposition', 'attachment');
+    response.setHeader('content-type', attachmentMediaTypeOf(node.path)).setHeader('content-disposition', 'attachment');
     response.setHeader('x-content-type-options', 'nosniff').setHeader('content-security-policy', 'sandbox');
     await sendFile(request, response, servableOf(share.tree, node));
   } catch (thrown) {
@@ -82,7 +82,7 @@ export async function serveWebDav(
 }
 
 /** Responds to OPTIONS. Without LOCK it announces only class 1, which Finder mounts read-only. */
-export function answerOptions(response: ServerResponse, methods = READ_METHODS): void {
+export function respondToOptions(response: ServerResponse, methods = READ_METHODS): void {
   const dav = methods.includes('LOCK') ? '1, 2' : '1';
   response.writeHead(200, { dav, allow: methods.join(', '), 'ms-author-via': 'DAV', 'content-length': 0 }).end();
 }
@@ -103,7 +103,7 @@ async function propfind(request: IncomingMessage, response: ServerResponse, quer
   }
   // RFC 4918 §9.1 lets a server refuse a listing of the whole tree.
   if (depth !== '1') return void response.writeHead(403, XML).end(FINITE_DEPTH_ERROR);
-  for await (const { nodes } of pagesIn(tree, node.path, signal)) {
+  for await (const { nodes } of directoryPages(tree, node.path, signal)) {
     if (!response.headersSent) await write(response.writeHead(207, XML), MULTISTATUS_START + describe(node));
     for (let at = 0; at < nodes.length; at += NODES_PER_WRITE) {
       await write(

@@ -31,10 +31,10 @@ export function parseXml(body: Buffer, root: string): XmlElement | null {
   const xml = parser(true, { xmlns: true, strictEntities: true, maxTagDepth: TAG_DEPTH_MAX });
   const open: XmlElement[] = [{ uri: '', local: '', children: [], text: '' }];
   xml.onerror = () => {
-    throw malformed(root);
+    throw malformedXmlError(root);
   };
   xml.onopentag = ({ uri, local }) => {
-    if (!/^[\p{L}_][^:]*$/u.test(local)) throw malformed(root);
+    if (!/^[\p{L}_][^:]*$/u.test(local)) throw malformedXmlError(root);
     const element = { uri, local, children: [], text: '' };
     open.at(-1)!.children.push(element);
     open.push(element);
@@ -45,7 +45,7 @@ export function parseXml(body: Buffer, root: string): XmlElement | null {
   xml.onclosetag = () => void open.pop();
   xml.write(text).close();
   const element = childOf(open[0], root);
-  if (!element) throw malformed(root);
+  if (!element) throw malformedXmlError(root);
   return element;
 }
 
@@ -54,7 +54,7 @@ export function childOf(element: XmlElement | undefined, name: string): XmlEleme
   return element?.children.find(({ uri, local }) => uri === DAV && local === name);
 }
 
-export function malformed(root: string): MtError {
+export function malformedXmlError(root: string): MtError {
   return new MtError('INVALID_ARGUMENT', `The body is not a well-formed ${root} element`);
 }
 

@@ -25,7 +25,7 @@ export interface ZipEntry {
 }
 
 /** Returns the offset that follows the entry's data descriptor. */
-export function endOf(entry: ZipEntry): number {
+export function entryEndOffset(entry: ZipEntry): number {
   const { name, size, offset } = entry;
   const descriptorSize = size === 0 ? 0 : isLarge(entry) ? 24 : 16;
   return offset + 30 + Buffer.byteLength(name) + extraSize(isLarge(entry) ? 2 : 0) + framedSize(entry) + descriptorSize;
@@ -51,7 +51,7 @@ export function blockHeader(leftBytes: number): Buffer {
 }
 
 /** Encodes a data descriptor (§4.3.9). */
-export function descriptor(entry: ZipEntry, crc: number): Buffer {
+export function dataDescriptor(entry: ZipEntry, crc: number): Buffer {
   const width = isLarge(entry) ? 8 : 4;
   return entry.size === 0 ? pack() : pack([4, 0x0807_4b50], [4, crc], [width, framedSize(entry)], [width, entry.size]);
 }

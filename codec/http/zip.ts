@@ -8,12 +8,12 @@ import {
   type ByteSink,
   type FileNode,
   type FileTree,
-  pagesIn,
+  directoryPages,
   type TreeNode,
   versionTagOf,
 } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
-import { lastName } from '../group-path.ts';
+import { leafName } from '../group-path.ts';
 import { maskBidi } from '../text/bidi.ts';
 import { timeSliced } from '../time-slices.ts';
 import type { Servable } from './send-file.ts';
@@ -22,8 +22,8 @@ import {
   blockHeader,
   centralRecord,
   centralRecordSize,
-  descriptor,
-  endOf,
+  dataDescriptor,
+  entryEndOffset,
   endRecords,
   localHeader,
   type ZipEntry,
@@ -53,7 +53,7 @@ export interface ZipSource {
 }
 
 /** The files and bundles that are left out, because no holder was online when the archive was measured. */
-export interface Missing {
+export interface MissingFiles {
   readonly count: number;
   /** The first MISSING_LISTED_MAX paths. */
   readonly paths: readonly string[];
@@ -64,7 +64,7 @@ export interface Missing {
 }
 
 export interface Archive extends Servable {
-  readonly missing: Missing | null;
+  readonly missing: MissingFiles | null;
 }
 
 /** Reports whether a walk includes a node. `visit` is the node's sequence number in the walk. */
@@ -96,7 +96,7 @@ export async function zipOf(source: ZipSource, signal: AbortSignal): Promise<Arc
       `${name}\0${node.changed_at} ${node.kind === 'file' ? `${versionTagOf(node)} ${node.executable}` : ''}\0`,
     );
     total.count++;
-    total.entryBytes = endOf(entry);
+    total.entryBytes = entryEndOffset(entry);
     total.directoryBytes += centralRecordSize(entry);
     total.changedAtMs = Math.max(total.changedAtMs, node.changed_at);
   }
@@ -158,7 +158,7 @@ async function sendEntry(
   };
   await output.add(localHeader(entry));
   if (node.kind === 'file' && size > 0 && output.leftBytes > 0) await read(node, send);
-  await output.add(descriptor(entry, crc));
+  await output.add(dataDescriptor(entry, crc));
   return crc;
 }
 
@@ -207,17 +207,17 @@ async function* entriesOf(source: ZipSource, isIncluded: Filter, signal: AbortSi
   let visitCount = 0;
   const entryOf = (node: TreeNode, name: string): ZipEntry => {
     const entry = { node, name, size: node.kind === 'file' ? node.size : 0, offset };
-    offset = endOf(entry);
+    offset = entryEndOffset(entry);
     return entry;
   };
   async function* walk(directory: TreeNode, prefix: string): AsyncGenerator<ZipEntry> {
     yield entryOf(directory, prefix);
-    for await (const { nodes: children } of pagesIn(source.tree, directory.path, signal)) {
+    for await (const { nodes: children } of directoryPages(source.tree, directory.path, signal)) {
       for (const child of children) {
         if (++visitCount >= ZIP_ENTRIES_MAX) throw tooMany();
         if (visitCount % ENTRIES_PER_TURN_CHECK === 0) await timeSliced(() => {});
         if (!isIncluded(child, visitCount)) continue;
-        const name = prefix + withoutBidi(lastName(child.path));
+        const name = prefix + withoutBidi(leafName(child.path));
         if (child.kind === 'file') yield entryOf(child, name);
         else yield* walk(child, `${name}/`);
       }

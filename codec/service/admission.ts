@@ -65,7 +65,7 @@ export class Admission {
   }
 
   /** Marks a connection as authenticated. @returns false if it was evicted meanwhile. */
-  welcome(name: string): boolean {
+  markAuthenticated(name: string): boolean {
     const connection = this.#strangers.get(name);
     if (!connection) return this.#connections.has(name);
     this.#strangers.delete(name);

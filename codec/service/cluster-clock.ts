@@ -7,26 +7,26 @@ import { uptime } from 'node:os';
 const UPTIME_STEP_MS = 1_000;
 
 export class ClusterClock {
-  #heard: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
+  #lastSample: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 
   /** Records a tracker's time. @param trackerMs Unix ms at the tracker when it responded. Older trackers omit it. */
-  heard(trackerMs: number | undefined): void {
+  lastSample(trackerMs: number | undefined): void {
     if (trackerMs !== undefined)
-      this.#heard = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
+      this.#lastSample = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };
   }
 
   /**
    * Returns a lower bound on the current Unix ms, for irreversible decisions: one fast clock, here or at the trackers,
    * cannot advance it. Returns 0 until a tracker has reported.
    */
-  surelyMs(): number {
-    return this.#heard ? Math.min(Date.now(), this.nowMs()) : 0;
+  lowerBoundMs(): number {
+    return this.#lastSample ? Math.min(Date.now(), this.nowMs()) : 0;
   }
 
   /** Returns the trackers' time in Unix ms, or the local wall clock until a tracker has reported. */
   nowMs(): number {
-    if (!this.#heard) return Date.now();
-    const { trackerMs, atMs, uptimeMs } = this.#heard;
+    if (!this.#lastSample) return Date.now();
+    const { trackerMs, atMs, uptimeMs } = this.#lastSample;
     // On some systems performance.now() stands still while the computer sleeps.
     return Math.round(trackerMs + Math.max(performance.now() - atMs, uptime() * 1_000 - uptimeMs));
   }

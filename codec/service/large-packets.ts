@@ -4,16 +4,16 @@
 
 import { connect } from 'node:tls';
 import { withCause } from '../causes/causes.ts';
-import { LARGE_LOST, LARGE_LOST_ADVICE } from '../causes/unreached.ts';
+import { MTU_DIAGNOSIS, MTU_ADVICE } from '../causes/unreached.ts';
 import { MtError } from '../errors.ts';
 import { type Address, formatAddress } from '../ids.ts';
 
-const ANSWER_MS_MAX = 2_000;
+const PROBE_TIMEOUT_MS = 2_000;
 
-export { LARGE_LOST, LARGE_LOST_ADVICE };
+export { MTU_DIAGNOSIS as LARGE_LOST, MTU_ADVICE as LARGE_LOST_ADVICE };
 
 /** Reports whether a handshake succeeds when all packets are small. Called after an ordinary handshake has failed. */
-export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_MS_MAX): Promise<boolean> {
+export function respondsToSmallPackets({ host, port }: Address, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, minVersion: 'TLSv1.3', ecdhCurve: 'X25519', rejectUnauthorized: false });
     const settle = (isAnswered: boolean): void => {
@@ -32,11 +32,11 @@ export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_
  * Probes for an MTU black hole after a connection has opened and then stalled.
  * @returns that diagnosis, or else `error`.
  */
-export async function explainSilence(at: Address, error: MtError): Promise<MtError> {
-  if (!(await answersSmallPackets(at))) return error;
+export async function diagnoseStalledHandshake(at: Address, error: MtError): Promise<MtError> {
+  if (!(await respondsToSmallPackets(at))) return error;
   return new MtError(
     error.code,
-    withCause(`Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, 'large_packets'),
-    LARGE_LOST_ADVICE,
+    withCause(`Nothing comes from ${formatAddress(at)}: ${MTU_DIAGNOSIS}`, 'large_packets'),
+    MTU_ADVICE,
   );
 }

@@ -5,7 +5,7 @@ import { COMMIT } from '../system/base/build.ts';
 import { exitAfterStop, exitWithoutDestructors } from '../system/process/libc.ts';
 import { onStopSignal } from '../system/process/signals.ts';
 import { notifySystemd } from './notify.ts';
-import { onSupervisorGone, tellSupervisor } from './supervised.ts';
+import { onSupervisorGone, reportToSupervisor } from './supervised.ts';
 
 /** The timeout of a clean stop, which normally takes milliseconds. A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;
@@ -16,7 +16,7 @@ type OnFatal = (error: unknown) => void;
 export function exitOnUncaught(log: Logger, message: string): OnFatal {
   const onFatal = (error: unknown): void => {
     log.fatal({ err: error, commit: COMMIT }, message);
-    if (isMtError(error)) tellSupervisor({ failure: error.toWire() });
+    if (isMtError(error)) reportToSupervisor({ failure: error.toWire() });
     exitWithoutDestructors(1);
   };
   process.on('uncaughtException', onFatal);
@@ -52,7 +52,7 @@ export function tryReload(log: Logger, reload: () => void): void {
 export function exitWith(error: unknown, program: string, json: NodeJS.WriteStream | null): never {
   const failure = toMtError(error);
   const { message, suggestion, exit, code, cause } = failure;
-  if (isMtError(error)) tellSupervisor({ failure: error.toWire() });
+  if (isMtError(error)) reportToSupervisor({ failure: error.toWire() });
   if (code === 'INTERNAL' && cause) console.error(cause);
   if (json) json.write(`${JSON.stringify({ error: failure.toWire() })}\n`);
   else process.stderr.write(`${program}: ${message}\n${suggestion ? `${suggestion}\n` : ''}`);

@@ -2,7 +2,7 @@
 // its reader stalls, lines are dropped after a short wait. The next successful write reports how many.
 import { constants, fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { openAgain } from '../system/files/open-files.ts';
+import { reopenFd } from '../system/files/open-files.ts';
 
 /** A slow reader drains a pipe within this time. A stalled one is not waited for again until it reads. */
 const WAIT_MS_MAX = 200;
@@ -37,15 +37,15 @@ export class LogOutput {
   write(line: string): void {
     const bytes = Buffer.from(this.#linesLost === 0 ? this.#format(line) : this.#missing() + this.#format(line));
     let done = 0;
-    let patienceMs = this.#linesLost === 0 ? WAIT_MS_MAX : 0;
+    let waitLeftMs = this.#linesLost === 0 ? WAIT_MS_MAX : 0;
     while (done < bytes.length) {
       try {
         done += writeSync(this.#fd, bytes, done);
       } catch (error) {
         const { code = 'unknown error' } = error as NodeJS.ErrnoException;
-        if (code === 'EAGAIN' && patienceMs > 0) {
+        if (code === 'EAGAIN' && waitLeftMs > 0) {
           Atomics.wait(neverWoken, 0, 0, NAP_MS);
-          patienceMs -= NAP_MS;
+          waitLeftMs -= NAP_MS;
           continue;
         }
         if (done > 0) this.#isTorn = bytes[done - 1] !== 0x0a;
@@ -76,7 +76,7 @@ export function openStderr(): number {
   try {
     if (!fstatSync(fd).isFIFO() && !isatty(fd)) return fd;
     const { O_WRONLY, O_APPEND, O_NONBLOCK, O_NOCTTY } = constants;
-    return openAgain(fd, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY);
+    return reopenFd(fd, O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY);
   } catch {
     return fd;
   }

@@ -18,16 +18,16 @@ interface Entry {
  * @param line as pino writes it: one JSON document and a newline.
  * @param known the fields of every line, which are omitted.
  */
-export function readableLine(line: string, known: Readonly<Record<string, unknown>>, isColoured: boolean): string {
+export function formatLogLine(line: string, known: Readonly<Record<string, unknown>>, isColoured: boolean): string {
   const { level, time, msg = '', err, ...fields } = JSON.parse(line) as Entry;
   const colours = pc.createColors(isColoured);
-  const [mark, colour] =
+  const [prefix, colour] =
     level >= 50 ? ['error: ', colours.red] : level >= 40 ? ['warning: ', colours.yellow] : ['', (text: string) => text];
   const more = Object.entries(fields)
     .filter(([name]) => !(name in known))
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   const why = err?.message ? `: ${err.message}` : '';
-  const sentence = colour(escapeForTerminal(`${mark}${msg}${why}`));
+  const sentence = colour(escapeForTerminal(`${prefix}${msg}${why}`));
   const details = more.length === 0 ? '' : `  ${colours.dim(escapeForTerminal(more.join(' ')))}`;
   // A bug report needs the stack of an unexpected error.
   const stack = level >= 50 && err?.type !== 'MtError' ? (err?.stack?.split('\n').slice(1) ?? []) : [];

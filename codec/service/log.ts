@@ -3,7 +3,7 @@
 import { type Logger, pino } from 'pino';
 import { MtError } from '../errors.ts';
 import { LogOutput, openStderr } from './log-output.ts';
-import { readableLine } from './log-text.ts';
+import { formatLogLine } from './log-text.ts';
 
 export const LOG_LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -24,6 +24,6 @@ export function createLog(level: LogLevel, base: Readonly<Record<string, unknown
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});
   const isForPeople = process.stderr.isTTY === true;
   const isColoured = !process.env.NO_COLOR && process.env.TERM !== 'dumb';
-  const format = isForPeople ? (line: string) => readableLine(line, base, isColoured) : undefined;
+  const format = isForPeople ? (line: string) => formatLogLine(line, base, isColoured) : undefined;
   return pino({ level, base }, new LogOutput(openStderr(), base, format));
 }

@@ -31,7 +31,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const server = createServer(
     { requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX },
     (request, response) => {
-      void answer(options, request, response);
+      void handleRequest(options, request, response);
     },
   );
   server.maxConnections = CONNECTIONS_MAX;
@@ -52,22 +52,22 @@ export function parsePort(name: string, text: string): number {
   throw new MtError('INVALID_ARGUMENT', `${name} takes a port from 0 to ${PORT_MAX}`, '0 means any free port.');
 }
 
-async function answer({ registry, whyNotReady }: MonitorOptions, request: IncomingMessage, response: ServerResponse) {
-  const say = (status: number, text: string, type = 'text/plain; charset=utf-8') => {
+async function handleRequest({ registry, whyNotReady }: MonitorOptions, request: IncomingMessage, response: ServerResponse) {
+  const respond = (status: number, text: string, type = 'text/plain; charset=utf-8') => {
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
     response.end(request.method === 'HEAD' ? undefined : text);
   };
   // Checking the Host header defeats DNS rebinding.
-  if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? '')) return say(403, 'loopback only\n');
-  if (request.method !== 'GET' && request.method !== 'HEAD') return say(405, 'GET only\n');
+  if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? '')) return respond(403, 'loopback only\n');
+  if (request.method !== 'GET' && request.method !== 'HEAD') return respond(405, 'GET only\n');
   const path = request.url?.split('?')[0];
-  if (path === '/healthz') return say(200, 'ok\n');
+  if (path === '/healthz') return respond(200, 'ok\n');
   if (path === '/readyz') {
     const why = whyNotReady();
-    return why === null ? say(200, 'ready\n') : say(503, `${why}\n`);
+    return why === null ? respond(200, 'ready\n') : respond(503, `${why}\n`);
   }
-  if (path === '/metrics') return say(200, await registry.metrics(), registry.contentType);
-  return say(404, 'There is /metrics, /healthz and /readyz.\n');
+  if (path === '/metrics') return respond(200, await registry.metrics(), registry.contentType);
+  return respond(404, 'There is /metrics, /healthz and /readyz.\n');
 }
 
 function listen(server: Server, port: number): Promise<void> {

@@ -12,7 +12,7 @@ import { tryLock } from '../system/files/process-lock.ts';
  * @returns a function that releases the lock, or null if another process holds it.
  * @throws the system's or SQLite's error; MtError if the system's libraries are too old.
  */
-export function holdPrivateDir(
+export function lockPrivateDir(
   dir: string,
   files: { readonly store: string; readonly lock: string },
 ): (() => void) | null {

@@ -31,10 +31,10 @@ export function flagsOf(table: OptionTable) {
 
 export type FlagValues = Readonly<Record<string, string | boolean | undefined>>;
 
-export type Source = 'flag' | 'environment' | 'last start' | 'file';
+export type SettingSource = 'flag' | 'environment' | 'last start' | 'file';
 interface Setting {
   readonly text: string;
-  readonly from: Source;
+  readonly from: SettingSource;
 }
 
 export interface SettingsRequest<T extends OptionTable> {
@@ -72,7 +72,7 @@ export class Settings<Name extends string = string> {
     return this.get(name) === 'true';
   }
 
-  from(name: Name): Source | 'default' {
+  from(name: Name): SettingSource | 'default' {
     return this.#settings.get(name)?.from ?? 'default';
   }
 }

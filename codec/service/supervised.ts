@@ -1,29 +1,29 @@
 // A program's side of codec/control/supervision.ts.
 import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
-import { type Answer, type Questions, type Report, SUPERVISED_VARIABLE } from '../control/supervision.ts';
+import { type SupervisorResponse, type SupervisorRequests, type ProgramReport, SUPERVISED_VARIABLE } from '../control/supervision.ts';
 import { MtError } from '../errors.ts';
 
 export const IS_SUPERVISED = process.env[SUPERVISED_VARIABLE] === '1';
 // The program's own subprocesses are not supervised.
 delete process.env[SUPERVISED_VARIABLE];
 
-export function tellSupervisor(report: Report): void {
+export function reportToSupervisor(report: ProgramReport): void {
   if (IS_SUPERVISED) process.stdout.write(`${JSON.stringify(report)}\n`);
 }
 
-let answers: Interface | undefined;
+let responses: Interface | undefined;
 
 /**
  * Sends a request to this program's supervisor, and returns the result. Only one request may be outstanding.
  * @throws MtError the supervisor's error.
  */
-export async function askOwnSupervisor<Q extends keyof Questions>(question: Q): Promise<Questions[Q]> {
-  answers ??= createInterface({ input: process.stdin });
-  tellSupervisor({ question });
-  const answer = JSON.parse((await once(answers, 'line'))[0]) as Answer<Q>;
-  if ('error' in answer) throw MtError.fromWire(answer.error);
-  return answer.result;
+export async function requestFromSupervisor<Q extends keyof SupervisorRequests>(question: Q): Promise<SupervisorRequests[Q]> {
+  responses ??= createInterface({ input: process.stdin });
+  reportToSupervisor({ question });
+  const response = JSON.parse((await once(responses, 'line'))[0]) as SupervisorResponse<Q>;
+  if ('error' in response) throw MtError.fromWire(response.error);
+  return response.result;
 }
 
 /** Calls `stop` when the supervisor requests a stop, or has died. */

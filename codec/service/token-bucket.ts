@@ -1,7 +1,7 @@
 // The token bucket of every rate limit. It has no clock: callers pass the time, in ms of any monotonic clock.
 
 import { LRUCache } from 'lru-cache';
-import { upTo } from '../maps.ts';
+import { lruLimit } from '../maps.ts';
 
 export interface BucketSize {
   readonly perSecond: number;
@@ -51,7 +51,7 @@ export class TokenBuckets {
 
   constructor(size: BucketSize, keysMax: number) {
     this.#size = size;
-    this.#buckets = new LRUCache(upTo(keysMax));
+    this.#buckets = new LRUCache(lruLimit(keysMax));
   }
 
   /** Takes one token if there is one. @returns 0 if so, otherwise the ms until there is one. */

@@ -6,9 +6,9 @@ import { connect, isIP, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { MtError } from '../errors.ts';
 import { getOrInsert } from '../maps.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../system/files/open-files.ts';
+import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../system/files/open-files.ts';
 import { makePrivateDirectory } from '../system/files/private.ts';
-import { generatePipe, HAS_PIPES, notePipe, readPipe } from '../system/network/pipes.ts';
+import { generatePipe, HAS_PIPES, writePipeFile, readPipeFile } from '../system/network/pipes.ts';
 import { readExactly } from '../wire/read-exactly.ts';
 
 /** Not `*.sock`: those are supervisors' sockets. */
@@ -28,7 +28,7 @@ export async function listenForTunnel(server: Server, directory: string): Promis
   rmSync(join(directory, NAME), { force: true });
   const pipe = HAS_PIPES ? generatePipe(NAME) : null;
   await once(server.listen(pipe?.name ?? pathIn(directory)), 'listening');
-  if (pipe) notePipe(join(directory, NAME), pipe);
+  if (pipe) writePipeFile(join(directory, NAME), pipe);
 }
 
 /**
@@ -36,7 +36,7 @@ export async function listenForTunnel(server: Server, directory: string): Promis
  * @throws the system's error if the tracker is down, or offers no tunnel.
  */
 export async function connectToTunnel(directory: string, visitor: string): Promise<Socket> {
-  const socket = connect(HAS_PIPES ? readPipe(join(directory, NAME)).name : pathIn(directory));
+  const socket = connect(HAS_PIPES ? readPipeFile(join(directory, NAME)).name : pathIn(directory));
   await once(socket, 'connect');
   socket.on('error', () => {}).write(visitor.padEnd(HEADER_SIZE));
   return socket;
@@ -51,6 +51,6 @@ export async function readVisitor(socket: Socket): Promise<string> {
 
 /** Returns the socket's path, through a directory handle where possible, since the path is limited to 107 bytes. */
 function pathIn(directory: string): string {
-  const hold = (): string => rootOf(openSync(directory, AS_PLACE), directory);
-  return join(CAN_HOLD ? getOrInsert(heldDirectories, directory, hold) : directory, NAME);
+  const hold = (): string => pathThroughFd(openSync(directory, DIRECTORY_HANDLE_FLAGS), directory);
+  return join(HAS_PROC_FD ? getOrInsert(heldDirectories, directory, hold) : directory, NAME);
 }

@@ -8,7 +8,7 @@ const NAME_BYTES_MAX = 200;
  * run commands.
  * @param taken the sibling names, compared regardless of case and normalisation.
  */
-export function directoryName(wanted: string, taken: readonly string[]): string {
+export function safeDirectoryName(wanted: string, taken: readonly string[]): string {
   const fold = (name: string): string => name.normalize().toUpperCase().toLowerCase();
   const folded = new Set(taken.map(fold));
   const safe = shortened(wanted)

@@ -21,13 +21,13 @@ export function displayNameProblem(name: string): string | null {
   if ([...name].length > DISPLAY_NAME_LENGTH_MAX) return `A name has at most ${DISPLAY_NAME_LENGTH_MAX} characters`;
   if (CONTROL.test(name) || !name.isWellFormed()) return 'A name cannot contain control characters or line breaks';
   if (maskBidi(name) !== name) return 'A name cannot contain characters that change the direction of writing';
-  return name === tidyDisplayName(name) ? null : 'A name must be in NFC, with single spaces and none at its ends';
+  return name === normalizeDisplayName(name) ? null : 'A name must be in NFC, with single spaces and none at its ends';
 }
 
 /**
  * Normalises a typed name for storage. Phones append a space to a completed word, and macOS pastes decomposed accents.
  */
-export function tidyDisplayName(typed: string): string {
+export function normalizeDisplayName(typed: string): string {
   return typed.normalize('NFC').replace(/ +/g, ' ').trim();
 }
 

@@ -44,7 +44,7 @@ export async function checkNewPassword(
 }
 
 /** Returns the error for keeping a generated password, which the operator also knows. */
-export function unchangedPassword(): MtError {
+export function unchangedPasswordError(): MtError {
   return refusal('This is the password that you were given');
 }
 

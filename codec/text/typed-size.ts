@@ -28,7 +28,7 @@ export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr
  * Parses a disk quota like `parseSize`, but rejects a small non-zero number whose unit was probably forgotten.
  * @throws MtError INVALID_ARGUMENT
  */
-export function parseRoom(name: string, typed: string, bareBytesMin = BARE_BYTES_MIN): number {
+export function parseQuota(name: string, typed: string, bareBytesMin = BARE_BYTES_MIN): number {
   const bytes = parseSize(name, typed);
   if (!lacksUnit(typed, bytes, bareBytesMin)) return bytes;
   const advice = `Add a unit: ${bytes}M or ${bytes}G, or ${bytes}B if bytes are meant.`;

@@ -11,7 +11,7 @@ interface Encoding {
 }
 
 /** The size of the longest byte order mark. */
-const MARK_SIZE_MAX = 4;
+const BOM_SIZE_MAX = 4;
 /** Text has no byte below a tab, but in UTF-16 that is the high byte of every Latin, Greek, Cyrillic, Hebrew and Arabic letter. */
 const TAB = 0x09;
 const LINE_FEED = 0x0a;
@@ -22,7 +22,7 @@ export const LINE_BREAK = /\r\n|\r|\n/;
 
 /** Decodes text in its detected encoding, without the byte order mark. */
 export function decodeText(bytes: Buffer): string {
-  return withoutMark(decodeUnits(bytes, encodingOf(bytes)));
+  return stripBom(decodeUnits(bytes, encodingOf(bytes)));
 }
 
 /**
@@ -47,7 +47,7 @@ export async function* decodeLines(chunks: AsyncIterable<Buffer>): AsyncGenerato
   for await (const chunk of chunks) {
     undecoded = Buffer.concat([undecoded, chunk]);
     const isShortLine = undecoded.length > 1 && undecoded.at(-1) === LINE_FEED && undecoded[0]! < 0x80;
-    if (encoding === null && undecoded.length < MARK_SIZE_MAX && !isShortLine) continue;
+    if (encoding === null && undecoded.length < BOM_SIZE_MAX && !isShortLine) continue;
     encoding ??= encodingOf(undecoded);
     const end =
       encoding.width === 1
@@ -56,18 +56,18 @@ export async function* decodeLines(chunks: AsyncIterable<Buffer>): AsyncGenerato
     const lines = (unfinished + decodeUnits(undecoded.subarray(0, end), encoding)).split(LINE_BREAK);
     undecoded = undecoded.subarray(end);
     unfinished = lines.pop()!;
-    yield* lines.map(withoutMark);
+    yield* lines.map(stripBom);
   }
   const rest = unfinished + decodeUnits(undecoded, encoding ?? encodingOf(undecoded));
-  if (rest !== '') yield* rest.split(LINE_BREAK).map(withoutMark);
+  if (rest !== '') yield* rest.split(LINE_BREAK).map(stripBom);
 }
 
-export function withoutMark(text: string): string {
+export function stripBom(text: string): string {
   return text.replace(/^\uFEFF+/, '');
 }
 
 function encodingOf(bytes: Buffer): Encoding {
-  const start = bytes.toString('hex', 0, MARK_SIZE_MAX);
+  const start = bytes.toString('hex', 0, BOM_SIZE_MAX);
   if (start === 'fffe0000' || start === '0000feff') return { width: 4, isBigEndian: start === '0000feff' };
   if (bytes.length < 2) return { width: 1, isBigEndian: false };
   if (start.startsWith('fffe') || bytes[1]! < TAB) return { width: 2, isBigEndian: false };
@@ -79,8 +79,8 @@ function encodingOf(bytes: Buffer): Encoding {
 function decodeUnits(bytes: Buffer, { width, isBigEndian }: Encoding): string {
   if (width === 1) {
     if (isUtf8(bytes)) return bytes.toString('utf8');
-    const hasMark = bytes.toString('hex', 0, 3) === 'efbbbf';
-    return hasMark ? bytes.toString('utf8') : new TextDecoder('windows-1252').decode(bytes);
+    const hasBom = bytes.toString('hex', 0, 3) === 'efbbbf';
+    return hasBom ? bytes.toString('utf8') : new TextDecoder('windows-1252').decode(bytes);
   }
   let text = '';
   for (let at = 0; at + width <= bytes.length; at += width) {

@@ -13,7 +13,7 @@ import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { holderSchema, manifestSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
-import { lockLifeSchema, lockRowSchema } from './lock-api.ts';
+import { lockTtlSchema, lockRowSchema } from './lock-api.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
@@ -92,7 +92,7 @@ export type AppStat = v.InferOutput<typeof appStatSchema>;
 
 /** What a path must hold: a file with this manifest hash, nothing, or anything. */
 const expectedSchema = v.union([sha256Schema, v.literal('nothing'), v.literal('anything')]);
-export type Expected = v.InferOutput<typeof expectedSchema>;
+export type PathPrecondition = v.InferOutput<typeof expectedSchema>;
 
 const pathFields = { path: groupPathSchema, expect: expectedSchema };
 
@@ -104,7 +104,7 @@ export const appEditSchema = v.variant('op', [
   v.strictObject({ op: v.literal('remove'), ...pathFields }),
   v.strictObject({ op: v.literal('touch'), ...pathFields, mtime_ms: countSchema }),
   /** An automatic lock, as for an office program that has opened the file in a folder. */
-  v.strictObject({ op: v.literal('lock'), path: groupPathSchema, life_ms: lockLifeSchema }),
+  v.strictObject({ op: v.literal('lock'), path: groupPathSchema, life_ms: lockTtlSchema }),
   v.strictObject({ op: v.literal('unlock'), path: groupPathSchema }),
   /** Records a use of the password, for `mt computers`. It needs no write access. */
   v.strictObject({ op: v.literal('note_use') }),
@@ -120,7 +120,7 @@ export const appUploadEntries = {
   holder: holderSchema,
 };
 
-export function onlyAdds(): MtError {
+export function addOnlyError(): MtError {
   return new MtError('FORBIDDEN', 'This app password only adds files, and cannot change, rename, lock or delete any');
 }
 

@@ -27,7 +27,7 @@ export const RECORD_HEADER_SIZE = 11;
  * The most outstanding batches on one connection. Each may hold an open file at the sender and a partial file at the
  * receiver.
  */
-export const LINK_BATCHES_MAX = 4;
+export const BATCHES_PER_CONNECTION_MAX = 4;
 /** The most peers in one result of `locate_batch`: at about 1,100 bytes each they fit a frame. */
 export const BATCH_PEERS_MAX = 300;
 const EXECUTABLE = 1;

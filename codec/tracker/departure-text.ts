@@ -24,10 +24,10 @@ export function removalLines(
 ): string[] {
   const groupLines = (plan.groups ?? []).flatMap((group) => {
     const { group_id, new_owner, ends, links } = group;
-    const fate = ends ? 'ends' : new_owner === null ? 'loses a member' : `passes to ${new_owner}`;
+    const outcome = ends ? 'ends' : new_owner === null ? 'loses a member' : `passes to ${new_owner}`;
     const ofLinks = ends ? 'Links that end' : 'Links that pass to its owner, suspended';
     const details = [...countLines([[ofLinks, links]]), ...onlyCopyLines(group)];
-    return [`The group ${group_id} ${fate}.`, ...details.map((line) => `  ${line}`)];
+    return [`The group ${group_id} ${outcome}.`, ...details.map((line) => `  ${line}`)];
   });
   return [...groupLines, ...invitationLines(userId, plan)];
 }
@@ -63,6 +63,6 @@ export function countLines(counts: readonly (readonly [what: string, count: numb
  * Returns the reminder that a password reset keeps the authenticator app.
  * @param command the command that resets the second factor.
  */
-export function appStaysLine(command: string): string {
+export function authenticatorReminder(command: string): string {
   return `If the account has an authenticator app, the login needs its code too. If that is lost: ${command}`;
 }

@@ -6,7 +6,7 @@ import type { Api } from '../wire/rpc.ts';
 
 export const RECOVERY_CODE_COUNT = 10;
 /** RFC 4226 §4 demands 128 bits. HMAC-SHA-1 gains nothing from a key that is longer than its block. */
-export const APP_SECRET_SIZE = { min: 16, max: 64 } as const;
+export const TOTP_SECRET_SIZE = { min: 16, max: 64 } as const;
 /** Far more than a code or a secret with its spaces. */
 export const TYPED_CODE_LENGTH_MAX = 256;
 
@@ -14,9 +14,9 @@ export const TYPED_CODE_LENGTH_MAX = 256;
 export const otpSchema = v.pipe(v.string(), v.maxLength(TYPED_CODE_LENGTH_MAX));
 export const withOtp = { otp: v.optional(otpSchema) };
 
-export const appSecretSchema = v.pipe(
+export const totpSecretSchema = v.pipe(
   v.instance(Uint8Array),
-  v.check(({ length }) => length >= APP_SECRET_SIZE.min && length <= APP_SECRET_SIZE.max, "an app's secret"),
+  v.check(({ length }) => length >= TOTP_SECRET_SIZE.min && length <= TOTP_SECRET_SIZE.max, "an app's secret"),
 );
 export const recoveryHashesSchema = v.pipe(v.array(sha256Schema), v.length(RECOVERY_CODE_COUNT));
 
@@ -48,7 +48,7 @@ export function factorMethods<R extends v.GenericSchema>(request: R) {
     second_factor_on: {
       params: v.strictObject({
         ...withPassword,
-        secret: appSecretSchema,
+        secret: totpSecretSchema,
         code: otpSchema,
         recovery_hashes: recoveryHashesSchema,
       }),

@@ -134,7 +134,7 @@ export const copyReads = {
   overview: {
     params: v.strictObject({ session: tokenSchema }),
     result: v.strictObject({
-      /** As list_only_here: their number, and the first ONLY_HERE_NAMED of them. */
+      /** As list_only_here: their number, and the first ONLY_HERE_LISTED_MAX of them. */
       only_here: countSchema,
       files: v.array(v.strictObject(fileFields)),
       /** Join requests that wait for the user, over all groups. */

@@ -111,7 +111,7 @@ const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX))
 const spoolClaimSchema = v.strictObject({ group_id: idSchema, hash: sha256Schema });
 export type SpoolClaim = v.InferOutput<typeof spoolClaimSchema>;
 
-const ofSpool = { user_id: idSchema, group_id: idSchema };
+const spoolFields = { user_id: idSchema, group_id: idSchema };
 
 /** The spool commands that are logged unchanged. */
 export const spoolPayloads = {
@@ -124,7 +124,7 @@ export const spoolPayloads = {
   release_spooled: since(
     4,
     v.strictObject({
-      ...ofSpool,
+      ...spoolFields,
       release: hashesSchema,
       hold: hashesSchema,
       evict: commitEntries.evict,
@@ -143,8 +143,8 @@ export const manifestSchema = v.pipe(
   v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
 );
 const nothing = v.strictObject({});
-const ofLinkPath = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema), ...detailedEntry };
-const ofLinkContent = { pass: passSchema, file_name: fileNameSchema, manifest_hash: sha256Schema };
+const linkPathFields = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema), ...detailedEntry };
+const linkContentFields = { pass: passSchema, file_name: fileNameSchema, manifest_hash: sha256Schema };
 /** As `call_peer`. `addresses`: where the gateway listens for peers. */
 const callEntries = {
   fingerprint: fingerprintSchema,
@@ -243,21 +243,21 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ proof: sha256Schema }),
     },
     /** As the reads of a session, but only at or below the link's path. Rows name no other path. */
-    link_find_entry: { params: v.strictObject(ofLinkPath), result: pathReads.find_entry.result },
+    link_find_entry: { params: v.strictObject(linkPathFields), result: pathReads.find_entry.result },
     link_list_directory: {
-      params: v.strictObject({ ...ofLinkPath, from: v.nullable(pathTextSchema) }),
+      params: v.strictObject({ ...linkPathFields, from: v.nullable(pathTextSchema) }),
       result: pathReads.list_directory.result,
     },
-    link_locate_file: { params: v.strictObject(ofLinkContent), result: located },
+    link_locate_file: { params: v.strictObject(linkContentFields), result: located },
     link_locate_batch: {
       params: v.strictObject({ pass: passSchema, items: batchReads.locate_batch.params.entries.items }),
       result: batchReads.locate_batch.result,
     },
     link_get_manifest: {
-      params: v.strictObject(ofLinkContent),
+      params: v.strictObject(linkContentFields),
       result: v.strictObject({ manifest: v.instance(Uint8Array) }),
     },
-    link_call_peer: { params: v.strictObject({ ...ofLinkContent, ...callEntries }), result: calledSchema },
+    link_call_peer: { params: v.strictObject({ ...linkContentFields, ...callEntries }), result: calledSchema },
 
     /** Publishes a file for the session's user, and makes `holder` that user's spool. */
     upload: {
@@ -306,7 +306,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     end_spool: { params: v.strictObject({ request, ...spoolPayloads.end_spool.entries }), result: nothing },
     /** Returns for a spool what `check_contents` and `locate_holders` return for a folder. */
     check_spooled: {
-      params: v.strictObject({ ...ofSpool, hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)) }),
+      params: v.strictObject({ ...spoolFields, hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)) }),
       result: v.strictObject({
         index: countSchema,
         contents: v.array(
@@ -335,7 +335,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         next: v.nullable(spoolClaimSchema),
       }),
     },
-    spool_call_peer: { params: v.strictObject({ ...ofSpool, ...callEntries }), result: calledSchema },
+    spool_call_peer: { params: v.strictObject({ ...spoolFields, ...callEntries }), result: calledSchema },
     /** As `check_holders`, for the groups in which the caller has a spool. */
     spool_check_holders: {
       params: v.strictObject({

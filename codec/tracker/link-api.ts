@@ -15,15 +15,15 @@ export const linkModeSchema = v.picklist(['fixed', 'newest', 'upload']);
 export type LinkMode = v.InferOutput<typeof linkModeSchema>;
 
 /** Why a live link has lost its entry. */
-export const LINK_LOSSES = ['deleted', 'replaced'] as const;
+export const LINK_ENTRY_SUSPENSIONS = ['deleted', 'replaced'] as const;
 /**
  * Why a link needs to be authorised again: the computer that created it was retired, or the trackers were restored from
  * a backup. `retired` also stands for a password reset, because earlier releases refuse a listing with an unknown
  * value.
  */
-export const LINK_DOUBTS = ['retired', 'recovered'] as const;
-const suspensionSchema = v.picklist([...LINK_LOSSES, ...LINK_DOUBTS]);
-export type Suspension = v.InferOutput<typeof suspensionSchema>;
+export const LINK_TRUST_SUSPENSIONS = ['retired', 'recovered'] as const;
+const suspensionSchema = v.picklist([...LINK_ENTRY_SUSPENSIONS, ...LINK_TRUST_SUSPENSIONS]);
+export type LinkSuspension = v.InferOutput<typeof suspensionSchema>;
 
 /** Who may make links in a group. `admins` includes the owner, and readers never may. */
 export const linkMakersSchema = v.picklist(['members', 'admins', 'nobody']);

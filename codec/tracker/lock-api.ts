@@ -13,7 +13,7 @@ export const roleSchema = v.picklist(['member', 'reader']);
 export const memberRoleSchema = v.picklist(['owner', 'admin', 'member', 'reader']);
 
 export const pathFields = { group_id: idSchema, path: groupPathSchema };
-export const lockLifeSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(LOCK_HOURS_MAX * HOUR_MS));
+export const lockTtlSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(LOCK_HOURS_MAX * HOUR_MS));
 
 /** Times are Unix ms. `automatic`: taken because an office program opened the file. */
 export const lockRowSchema = v.strictObject({

@@ -17,12 +17,12 @@ import type { Schema } from '../wire/rpc-types.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
-import { lockLifeSchema, lockRowSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
+import { lockRowSchema, pathFields, roleSchema, unlockedSchema, lockTtlSchema } from './lock-api.ts';
 import { addingEntries, displayNameSchema, furtherGroupsSchema, invitationEffectsSchema, namingEntries } from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
-import { storeCopiesEntries, storedSchema } from './store-api.ts';
+import { storeCopiesEntries, groupStoreStatusSchema } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 import * as v from 'valibot';
 
@@ -49,7 +49,7 @@ export const removedEntries = {
 };
 
 /** The empty result. */
-export const nothing = v.strictObject({});
+export const emptySchema = v.strictObject({});
 
 /**
  * The result of retiring a computer. `ended_app_passwords` counts those created on it, and is absent if there were
@@ -73,12 +73,12 @@ interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends S
  * @param entries its fields. Released fields never change, since old logs are replayed. An optional field may be added
  * with `since`.
  */
-function command<const E extends v.ObjectEntries, R extends Schema = typeof nothing>(
+function command<const E extends v.ObjectEntries, R extends Schema = typeof emptySchema>(
   entries: E,
   { result, since: rules = 1 }: { result?: R; since?: number } = {},
 ): LoggedCommand<E, R> {
   const payload = v.strictObject(entries);
-  return { payload: rules > 1 ? since(rules, payload) : payload, result: (result ?? nothing) as R, since: rules };
+  return { payload: rules > 1 ? since(rules, payload) : payload, result: (result ?? emptySchema) as R, since: rules };
 }
 
 const invitationEntries = {
@@ -110,7 +110,7 @@ export const userCommands = {
    */
   store_group: command(
     { ...groupFields, on: v.boolean(), force: v.optional(v.boolean()) },
-    { since: RULES_SINCE.store, result: v.strictObject({ stored: storedSchema, ...storeCopiesEntries }) },
+    { since: RULES_SINCE.store, result: v.strictObject({ stored: groupStoreStatusSchema, ...storeCopiesEntries }) },
   ),
   join_group: command(groupFields),
   /** Makes an existing account a member at once. */
@@ -214,7 +214,7 @@ const daemonCommands = {
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
   lock: command(
-    { ...pathFields, life_ms: lockLifeSchema, automatic: v.boolean() },
+    { ...pathFields, life_ms: lockTtlSchema, automatic: v.boolean() },
     { result: lockRowSchema, since: 3 },
   ),
   unlock: command({ ...pathFields, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
@@ -235,7 +235,7 @@ const operatorCommands = {
   /** With `role` null it adds a member, and refuses one who is in the group already. */
   operator_add_member: command({ ...memberFields, role: v.nullable(grantedRoleSchema) }, ofOperator),
   operator_invite: command(invitationEntries, { ...ofOperator, result: invitedSchema }),
-  operator_store: command(groupFields, { ...ofOperator, result: v.strictObject({ stored: storedSchema }) }),
+  operator_store: command(groupFields, { ...ofOperator, result: v.strictObject({ stored: groupStoreStatusSchema }) }),
   /** `has_code`: the account needs the login code, which was therefore recorded. */
   operator_resume: command(
     { ...ofUser, login_code: hashedCodeSchema },

@@ -9,8 +9,8 @@ import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
 import { listing } from './file-reads.ts';
 import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
-import { ofDisplayName, invitationEffectsSchema } from './people-api.ts';
-import { storedSchema, storeProblemSchema } from './store-api.ts';
+import { invitationEffectsSchema, displayNameFields } from './people-api.ts';
+import { storeProblemSchema, groupStoreStatusSchema } from './store-api.ts';
 import * as v from 'valibot';
 
 
@@ -27,7 +27,7 @@ export const roleSchema = v.strictObject({
 
 export const personSchema = v.strictObject({
   user_id: idSchema,
-  ...ofDisplayName,
+  ...displayNameFields,
   operator: v.boolean(),
   app: v.boolean(),
   /** Present for an operator whose authenticator is not trusted for the role. */
@@ -41,14 +41,14 @@ export type Person = v.InferOutput<typeof personSchema>;
 
 export const groupRowSchema = v.strictObject({
   group_id: idSchema,
-  ...ofDisplayName,
+  ...displayNameFields,
   owner: idSchema,
   members: countSchema,
   files: countSchema,
   /** Bytes of its current files. */
   size: countSchema,
   /** Null for a group that is no team. */
-  stored: v.nullable(storedSchema),
+  stored: v.nullable(groupStoreStatusSchema),
   store_problem: v.optional(storeProblemSchema),
   /** How many of its current files the server has. Null without `mt server` and without a store. */
   on_server: v.nullable(v.picklist(['all', 'part', 'none'])),
@@ -68,7 +68,7 @@ export const linkRowSchema = v.strictObject({
 export type OperatorLink = v.InferOutput<typeof linkRowSchema>;
 
 /** A listing's case-insensitive substring filter on the id or the display name. */
-export const ofPart = { part: v.optional(v.pipe(v.string(), v.maxLength(256))) };
+export const substringFilterFields = { part: v.optional(v.pipe(v.string(), v.maxLength(256))) };
 
 /** The files that no other computer has. Only the first ones of the caller's own groups are named. */
 const onlyCopies = { only_copies: v.array(onlyCopySchema), unnamed: v.optional(countSchema) };
@@ -90,7 +90,7 @@ export const suspensionPlanSchema = v.strictObject({
 });
 export type SuspensionPlan = v.InferOutput<typeof suspensionPlanSchema>;
 
-export const forgettingPlanSchema = v.strictObject({
+export const retirementPlanSchema = v.strictObject({
   ...onlyCopies,
   suspended_links: countSchema,
   ended_app_passwords: countSchema,
@@ -98,7 +98,7 @@ export const forgettingPlanSchema = v.strictObject({
   ended_invitations: countSchema,
   ...ofServer,
 });
-export type ForgettingPlan = v.InferOutput<typeof forgettingPlanSchema>;
+export type RetirementPlan = v.InferOutput<typeof retirementPlanSchema>;
 
 /** The preview of a member's removal. `still_in` lists the person's other groups. */
 export const leavingPlanSchema = v.strictObject({
@@ -141,8 +141,8 @@ export function operatorMethods<R extends v.GenericSchema>(request: R) {
       params: v.strictObject({ session }),
       result: v.strictObject({ server: v.nullable(healthSchema) }),
     },
-    operator_people: listing(ofPart, { people: v.array(personSchema) }),
-    operator_groups: listing(ofPart, { groups: v.array(groupRowSchema) }),
+    operator_people: listing(substringFilterFields, { people: v.array(personSchema) }),
+    operator_groups: listing(substringFilterFields, { groups: v.array(groupRowSchema) }),
     operator_computers: listing({ user_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),
     operator_links: listing({ user_id: v.nullable(idSchema) }, { links: v.array(linkRowSchema) }),
 
@@ -150,7 +150,7 @@ export function operatorMethods<R extends v.GenericSchema>(request: R) {
     plan_suspension: { params: v.strictObject(ofUser), result: suspensionPlanSchema },
     plan_forgetting: {
       params: v.strictObject({ ...ofUser, fingerprint: fingerprintSchema, stolen: v.boolean() }),
-      result: forgettingPlanSchema,
+      result: retirementPlanSchema,
     },
     plan_leaving: { params: v.strictObject({ ...ofUser, group_id: idSchema }), result: leavingPlanSchema },
     plan_removal: { params: v.strictObject({ ...ofUser, successor: v.nullable(idSchema) }), result: removalPlanSchema },

@@ -6,7 +6,7 @@ import { groupPathSchema } from '../group-path.ts';
 import { bytesSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { directoryTotalsSchema } from './browse-rpc.ts';
-import { ofVersion } from './tracker-events.ts';
+import { versionSelectorFields } from './tracker-events.ts';
 
 /** The most holders in one response. They are only used in a message. */
 export const HOLDERS_REPORTED_MAX = 100;
@@ -81,7 +81,7 @@ export const pathReads = {
   },
   /** Lists the users with a complete copy of a content, online or not. */
   list_holders: {
-    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    params: v.strictObject({ session: tokenSchema, ...versionSelectorFields }),
     result: v.strictObject({ holders: v.array(remoteHolderSchema) }),
   },
 } as const satisfies Api;

@@ -18,25 +18,25 @@ export const displayNameSchema: v.GenericSchema<DisplayName> = v.pipe(
   v.maxLength(2 * DISPLAY_NAME_LENGTH_MAX),
   v.check((name) => displayNameProblem(name) === null, 'a display name'),
 );
-export const ofDisplayName = { display_name: v.nullable(displayNameSchema) };
+export const displayNameFields = { display_name: v.nullable(displayNameSchema) };
 /** A display name in the rows of released listings, absent if none is set. */
 export const optionalName = v.optional(displayNameSchema);
 
 /** The subject of a display name: a user, a group or the server. */
-export const namedSchema = v.variant('kind', [
+export const nameSubjectSchema = v.variant('kind', [
   v.strictObject({ kind: v.picklist(['user', 'group']), id: idSchema }),
   v.strictObject({ kind: v.literal('server') }),
 ]);
-export type Named = v.InferOutput<typeof namedSchema>;
+export type NameSubject = v.InferOutput<typeof nameSubjectSchema>;
 
 /** The fields for setting a display name. Null removes it. */
-export const namingEntries = { of: namedSchema, ...ofDisplayName };
+export const namingEntries = { of: nameSubjectSchema, ...displayNameFields };
 
 export const addedRoleSchema = v.picklist(['reader', 'member', 'admin']);
 export const addingEntries = { group_id: idSchema, user_id: idSchema, role: addedRoleSchema };
 
 /** Who added the user to a group directly, and when in Unix ms. `user_id` is null for the cluster admin. */
-export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...ofDisplayName, at: countSchema });
+export const additionSchema = v.strictObject({ user_id: v.nullable(idSchema), ...displayNameFields, at: countSchema });
 export type Addition = v.InferOutput<typeof additionSchema>;
 
 export const ownGroupSchema = v.strictObject({
@@ -44,7 +44,7 @@ export const ownGroupSchema = v.strictObject({
   /** Unix ms. It distinguishes the group from an earlier one with the same id. */
   created_at: countSchema,
   team: v.boolean(),
-  ...ofDisplayName,
+  ...displayNameFields,
   /** Null: the user created the group, or joined it. */
   added: v.nullable(additionSchema),
   /** Whether a computer may create the group's folder without the user's confirmation. */
@@ -52,17 +52,17 @@ export const ownGroupSchema = v.strictObject({
 });
 export type OwnGroup = v.InferOutput<typeof ownGroupSchema>;
 
-export const colleagueSchema = v.strictObject({ user_id: idSchema, ...ofDisplayName });
+export const colleagueSchema = v.strictObject({ user_id: idSchema, ...displayNameFields });
 
 /** An invitation's groups after its `group_id`. */
 export const furtherGroupsSchema = v.pipe(v.array(idSchema), v.minLength(1), v.maxLength(INVITATION_GROUPS_MAX - 1));
 
 /** `group_id` is the first group, or null. `group_ids` has all of them, and is present only if there are several. */
-export const ofGroups = { group_id: v.nullable(idSchema), group_ids: v.optional(v.array(idSchema)) };
+export const invitationGroupFields = { group_id: v.nullable(idSchema), group_ids: v.optional(v.array(idSchema)) };
 
 /** An invitation as its bearer sees it. `is_over`: it admits no new members. */
 export const openedInvitationSchema = v.strictObject({
-  ...ofGroups,
+  ...invitationGroupFields,
   user_id: idSchema,
   is_over: v.boolean(),
   /** It is a login code, and `user_id` is its account. */

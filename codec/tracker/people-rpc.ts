@@ -2,8 +2,8 @@
 import * as v from 'valibot';
 import { tokenSchema } from '../ids.ts';
 import { listing } from './file-reads.ts';
-import { nothing } from './logged-commands.ts';
-import { colleagueSchema, namedSchema, ofDisplayName, ownGroupSchema } from './people-api.ts';
+import { emptySchema } from './logged-commands.ts';
+import { colleagueSchema, nameSubjectSchema, displayNameFields, ownGroupSchema } from './people-api.ts';
 
 export const peopleReads = {
   /**
@@ -14,9 +14,9 @@ export const peopleReads = {
   /** Lists the user and the members of the user's groups. */
   list_colleagues: listing({}, { colleagues: v.array(colleagueSchema) }),
   find_display_name: {
-    params: v.strictObject({ session: tokenSchema, of: namedSchema }),
-    result: v.strictObject(ofDisplayName),
+    params: v.strictObject({ session: tokenSchema, of: nameSubjectSchema }),
+    result: v.strictObject(displayNameFields),
   },
   /** Returns the server's display name. It needs no session, because the login pages show it. */
-  read_server_name: { params: nothing, result: v.strictObject(ofDisplayName) },
+  read_server_name: { params: emptySchema, result: v.strictObject(displayNameFields) },
 };

@@ -58,7 +58,7 @@ export const meetingSchema = v.strictObject({
     v.check((bytes) => bytes.length <= PASS_BYTES_MAX, 'a pass'),
   ),
 });
-export type Meeting = v.InferOutput<typeof meetingSchema>;
+export type RelayMeeting = v.InferOutput<typeof meetingSchema>;
 
 /** A connection reversal request: a peer wants a file but cannot reach this daemon, which should dial it instead. */
 export const callSchema = v.strictObject({

@@ -4,16 +4,16 @@ import * as v from 'valibot';
 import { getOrInsert } from '../maps.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 
-interface Mark {
+interface Annotation {
   readonly rules: number;
   /** Selects the values that need these rules. Without it, all do. */
   readonly isNew: ((value: never) => boolean) | undefined;
 }
 
 /** The fields of valibot's schemas that contain other schemas. A pipe has those of its first schema. */
-interface Parts {
+interface Deps {
   readonly type: string;
-  readonly marks?: readonly Mark[];
+  readonly marks?: readonly Annotation[];
   readonly entries?: Readonly<Record<string, Schema>>;
   readonly wrapped?: Schema;
   readonly item?: Schema;
@@ -36,13 +36,13 @@ export function since<S extends Schema>(
   schema: S,
   isNew?: (value: Exclude<v.InferOutput<S>, undefined>) => boolean,
 ): S {
-  return { ...schema, marks: [...((schema as Parts).marks ?? []), { rules, isNew }] };
+  return { ...schema, marks: [...((schema as Deps).marks ?? []), { rules, isNew }] };
 }
 
 /** Returns the earliest rules under which the schema accepts this value. The value must have passed the schema. */
 export function rulesNeeded(schema: Schema, value: unknown): number {
-  if (!isMarked(schema)) return 1;
-  const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as Parts;
+  if (!isAnnotated(schema)) return 1;
+  const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as Deps;
   let needed = 1;
   const need = (part: Schema, itsValue: unknown): void => {
     needed = Math.max(needed, rulesNeeded(part, itsValue));
@@ -63,19 +63,19 @@ export function rulesNeeded(schema: Schema, value: unknown): number {
 }
 
 function optionOf(options: readonly Schema[], key: unknown, fields: Readonly<Record<string, unknown>>): Schema {
-  const tagOf = (option: Schema): unknown => ((option as Parts).entries?.[key as string] as Parts | undefined)?.literal;
+  const tagOf = (option: Schema): unknown => ((option as Deps).entries?.[key as string] as Deps | undefined)?.literal;
   const tagged = typeof key === 'string' ? options.find((option) => tagOf(option) === fields[key]) : undefined;
   return tagged ?? options.find((option) => v.is(option, fields))!;
 }
 
-const markedSchemas = new WeakMap<Schema, boolean>();
+const annotatedSchemas = new WeakMap<Schema, boolean>();
 
 /** Reports whether the schema or any part of it is annotated. Most are not, and their values need no visit. */
-function isMarked(schema: Schema): boolean {
-  return getOrInsert(markedSchemas, schema, () => {
-    const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Parts;
+function isAnnotated(schema: Schema): boolean {
+  return getOrInsert(annotatedSchemas, schema, () => {
+    const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Deps;
     const choices = type === 'variant' || type === 'union' ? options : [];
     const parts = [...Object.values(entries), wrapped, item, value, ...items, ...choices];
-    return marks !== undefined || parts.some((part) => part !== undefined && isMarked(part));
+    return marks !== undefined || parts.some((part) => part !== undefined && isAnnotated(part));
   });
 }

@@ -7,8 +7,8 @@ import { countSchema, idSchema } from '../ids.ts';
  * Whether the store keeps a team group. `on`: the store is in the group and logged in. `off`: the owner has opted out.
  * `waiting`: there is no store, or the group has not been admitted.
  */
-export const storedSchema = v.picklist(['on', 'off', 'waiting']);
-export type Stored = v.InferOutput<typeof storedSchema>;
+export const groupStoreStatusSchema = v.picklist(['on', 'off', 'waiting']);
+export type GroupStoreStatus = v.InferOutput<typeof groupStoreStatusSchema>;
 
 /**
  * Why the store cannot serve all of a group with `stored: on`. `missing`: its directory is gone. `attention`: its folder

@@ -3,11 +3,11 @@ import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { fileNamesSchema } from './file-reads.ts';
-import { fileFields, nothing } from './logged-commands.ts';
+import { fileFields, emptySchema } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 
 /** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */
-export const ofVersion = {
+export const versionSelectorFields = {
   ...fileFields,
   version: v.optional(countSchema),
   manifest_hash: v.optional(sha256Schema),
@@ -16,7 +16,7 @@ export const ofVersion = {
 export const eventMethods = {
   /** One file's events, for a downloader. The first has `reset` and all peers; later ones have only changes. */
   watch_file: {
-    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    params: v.strictObject({ session: tokenSchema, ...versionSelectorFields }),
     event: v.strictObject({
       index: countSchema,
       reset: v.boolean(),
@@ -26,7 +26,7 @@ export const eventMethods = {
       /** The file was removed from the group, or another version replaced it. */
       removed: v.boolean(),
     }),
-    result: nothing,
+    result: emptySchema,
   },
   /** The events that every logged-in daemon needs. The first has `reset`, and the epochs of all the user's groups. */
   watch_session: {
@@ -72,6 +72,6 @@ export const eventMethods = {
       /** Connection reversal requests, sent only to daemons that reported their `reach`. */
       calls: v.optional(v.array(callSchema)),
     }),
-    result: nothing,
+    result: emptySchema,
   },
 } as const satisfies Api;

@@ -3,28 +3,9 @@
 // that was acknowledged before it. The TLS key identifies the calling daemon, and `session` the user who is logged in
 // there.
 
-import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
-import {
-  addressSchema,
-  countSchema,
-  fileNameSchema,
-  fingerprintSchema,
-  idSchema,
-  ipAddressSchema,
-  passwordSchema,
-  sha1Schema,
-  sha256Schema,
-  tokenSchema,
-} from '../ids.ts';
-import {
-  HOST_LENGTH_MAX,
-  MANIFEST_BYTES_MAX,
-  PAGE_ITEMS_MAX,
-  PARTIALS_MAX,
-  PIECE_COUNT_MAX,
-  SHORTFALLS_MAX,
-} from '../limits.ts';
+import { addressSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, ipAddressSchema, passwordSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
+import { HOST_LENGTH_MAX, MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHORTFALLS_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { activityReads } from './activity-rpc.ts';
 import { appMethods } from './app-rpc.ts';
@@ -35,18 +16,19 @@ import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
-import { fileFields, groupFields, loggedCommands, methodsOf, nothing } from './logged-commands.ts';
+import { fileFields, groupFields, loggedCommands, methodsOf, emptySchema } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
-import { additionSchema, invitationRowSchema, ofGroups, openedInvitationSchema, optionalName } from './people-api.ts';
+import { additionSchema, invitationRowSchema, openedInvitationSchema, optionalName, invitationGroupFields } from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
-import { storedSchema, storeProblemSchema } from './store-api.ts';
-import { eventMethods, ofVersion } from './tracker-events.ts';
+import { storeProblemSchema, groupStoreStatusSchema } from './store-api.ts';
+import { eventMethods, versionSelectorFields } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
+import * as v from 'valibot';
 
 /** A tracker's hello. One that has not joined a cluster yet has no cluster id. */
 export const trackerHelloSchema = v.strictObject({
@@ -132,11 +114,11 @@ const locatedSchema = v.strictObject({
 
 export const trackerApi = {
   /** Makes an exactly-once client session. Logged; not idempotent, but an unused one only waits for its expiry. */
-  register_client: { params: nothing, result: v.strictObject({ client_id: tokenSchema }) },
+  register_client: { params: emptySchema, result: v.strictObject({ client_id: tokenSchema }) },
 
   create_user: {
     params: v.strictObject({ request: requestIdSchema, user_id: idSchema, password: passwordSchema }),
-    result: nothing,
+    result: emptySchema,
   },
   login: {
     params: v.strictObject({
@@ -158,12 +140,12 @@ export const trackerApi = {
       ...withOtp,
       address: addressSchema,
     }),
-    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...ofGroups }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema, ...invitationGroupFields }),
   },
   /** Accepts an invitation for a daemon that is already logged in. */
   accept_invitation: {
     params: v.strictObject({ ...ofSession, ...ofInvitation }),
-    result: v.strictObject(ofGroups),
+    result: v.strictObject(invitationGroupFields),
   },
   /** Logs in as the store, with a code of `mt-trackerd store_code`. It retires the store's other computers. */
   store_login: {
@@ -255,7 +237,7 @@ export const trackerApi = {
           display_name: optionalName,
           added: v.optional(additionSchema),
           /** Only for a team group, since rules 7. */
-          stored: v.optional(storedSchema),
+          stored: v.optional(groupStoreStatusSchema),
           store_problem: v.optional(storeProblemSchema),
         }),
       ),
@@ -276,7 +258,7 @@ export const trackerApi = {
     created_at: v.optional(countSchema),
     /** Every member may replace, restore and remove its files. */
     everyone_edits: v.optional(v.boolean()),
-    stored: v.optional(storedSchema),
+    stored: v.optional(groupStoreStatusSchema),
     store_problem: v.optional(storeProblemSchema),
     /** Since rules 7. */
     is_team: v.optional(v.boolean()),
@@ -327,12 +309,12 @@ export const trackerApi = {
    * them.
    */
   locate_file: {
-    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    params: v.strictObject({ session: tokenSchema, ...versionSelectorFields }),
     result: locatedSchema,
   },
   ...batchReads,
   get_manifest: {
-    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    params: v.strictObject({ session: tokenSchema, ...versionSelectorFields }),
     result: v.strictObject({ manifest: v.instance(Uint8Array) }),
   },
 
@@ -363,7 +345,7 @@ export const trackerApi = {
       /** `corrupt`: pieces that did not match their hash; `protocol`: impossible messages; `stalls`: accepted and never sent. */
       reason: v.picklist(['corrupt', 'protocol', 'stalls']),
     }),
-    result: nothing,
+    result: emptySchema,
   },
 
   /**
@@ -374,7 +356,7 @@ export const trackerApi = {
   call_peer: {
     params: v.strictObject({
       session: tokenSchema,
-      ...ofVersion,
+      ...versionSelectorFields,
       fingerprint: fingerprintSchema,
       call: tokenSchema,
       ticket: callSchema.entries.ticket,
@@ -419,18 +401,18 @@ export const trackerApi = {
   },
 
   /** A planned stop: marks the daemon offline without waiting for its lease to expire. Ignored for an earlier epoch. */
-  goodbye: { params: v.strictObject({ session: tokenSchema, epoch: countSchema }), result: nothing },
+  goodbye: { params: v.strictObject({ session: tokenSchema, epoch: countSchema }), result: emptySchema },
 
   ...eventMethods,
 
-  tracker_status: { params: nothing, result: trackerStatusSchema },
+  tracker_status: { params: emptySchema, result: trackerStatusSchema },
 
   /**
    * Returns the clocks of this tracker and of those that it reaches, so that a daemon can check its own. Needs no
    * quorum.
    */
   read_clocks: {
-    params: nothing,
+    params: emptySchema,
     result: v.strictObject({
       /** When the response was sent, in Unix ms. */
       now: countSchema,

@@ -1,8 +1,8 @@
 // Reads a display name, and what it is for, from the command line of `mt` or `mt-trackerd`.
 import { MtError } from '../errors.ts';
 import { requireId } from '../ids.ts';
-import { displayNameProblem, tidyDisplayName } from '../text/display-name.ts';
-import type { Named } from './people-api.ts';
+import { displayNameProblem, normalizeDisplayName } from '../text/display-name.ts';
+import type { NameSubject } from './people-api.ts';
 
 interface NamedFlags {
   readonly group?: string | undefined;
@@ -11,8 +11,8 @@ interface NamedFlags {
 }
 
 /** Parses --group, --user or --server, and returns null without any. @throws MtError USAGE, INVALID_NAME */
-export function parseNamed({ group, user, server }: NamedFlags): Named | null {
-  const named: Named[] = [];
+export function parseNameSubject({ group, user, server }: NamedFlags): NameSubject | null {
+  const named: NameSubject[] = [];
   if (group !== undefined) named.push({ kind: 'group', id: requireId('group', group) });
   if (user !== undefined) named.push({ kind: 'user', id: requireId('user', user) });
   if (server) named.push({ kind: 'server' });
@@ -22,13 +22,13 @@ export function parseNamed({ group, user, server }: NamedFlags): Named | null {
 
 /** Normalises and validates a display name. @throws MtError INVALID_ARGUMENT */
 export function parseDisplayName(typed: string): string {
-  const name = tidyDisplayName(typed);
+  const name = normalizeDisplayName(typed);
   const problem = displayNameProblem(name);
   if (problem === null) return name;
   throw new MtError('INVALID_ARGUMENT', problem);
 }
 
-export function namingSentence(of: Named, name: string | null): string {
+export function namingSentence(of: NameSubject, name: string | null): string {
   const subject = of.kind === 'server' ? 'The server' : `The ${of.kind === 'user' ? 'account' : 'group'} ${of.id}`;
   return name === null ? `${subject} has no display name.` : `${subject} is now shown as "${name}".`;
 }

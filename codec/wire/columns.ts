@@ -69,7 +69,7 @@ function countOf(lists: AnyColumns): number {
 }
 
 /** Converts columns to their wire form. The first column is never collapsed, since it gives the row count. */
-export function pack<C extends object>(columns: C): C {
+export function packColumns<C extends object>(columns: C): C {
   const packed = Object.entries(columns as AnyColumns).map(([key, list], at) => {
     if (!Array.isArray(list)) return [key, list];
     const isOne = at > 0 && list.every((value) => value === list[0]);

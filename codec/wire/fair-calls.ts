@@ -3,10 +3,10 @@
 // sockets are read in between. Running requests are limited in number and bytes, which keeps the disk queue short. Slow
 // requests (a login, a stream, a command without a quorum) count against these limits only briefly.
 import {
-  CALL_COUNTS_MS,
-  CALLS_AT_WORK_ALL_MAX,
+  CALL_SLOT_MS_MAX,
+  CALLS_RUNNING_TOTAL_MAX,
   LARGE_CALL_BYTES_MIN,
-  LARGE_CALLS_AT_WORK_BYTES_MAX,
+  LARGE_CALLS_RUNNING_BYTES_MAX,
 } from '../limits.ts';
 
 /** The limit on synchronous work in one turn of the event loop. */
@@ -29,7 +29,7 @@ interface Job {
 }
 
 /** A recently started job. */
-interface Begun {
+interface StartedJob {
   readonly atMs: number;
   counts: boolean;
 }
@@ -49,7 +49,7 @@ export class FairCalls {
   #isLargeHeld = false;
   #holding: NodeJS.Timeout | null = null;
   /** Recently started jobs, oldest first. Those before `#oldest` no longer count against the limits. */
-  #begun: Begun[] = [];
+  #begun: StartedJob[] = [];
   #oldest = 0;
   #atWork = 0;
   #largeBytes = 0;
@@ -114,17 +114,17 @@ export class FairCalls {
   }
 
   #mayBegin(sizeBytes: number): boolean {
-    if (this.#atWork >= CALLS_AT_WORK_ALL_MAX) this.#forgetLong(performance.now());
-    if (this.#atWork >= CALLS_AT_WORK_ALL_MAX) return false;
+    if (this.#atWork >= CALLS_RUNNING_TOTAL_MAX) this.#forgetLong(performance.now());
+    if (this.#atWork >= CALLS_RUNNING_TOTAL_MAX) return false;
     if (sizeBytes < LARGE_CALL_BYTES_MIN) return true;
     if (this.#isLargeHeld) return false;
     if (this.#largeBytes === 0) return true;
-    return this.#largeBytes + sizeBytes <= LARGE_CALLS_AT_WORK_BYTES_MAX;
+    return this.#largeBytes + sizeBytes <= LARGE_CALLS_RUNNING_BYTES_MAX;
   }
 
   #begin({ run, sizeBytes }: Job): void {
     const isLarge = sizeBytes >= LARGE_CALL_BYTES_MIN;
-    const call: Begun = { atMs: performance.now(), counts: true };
+    const call: StartedJob = { atMs: performance.now(), counts: true };
     this.#forgetLong(call.atMs);
     this.#begun.push(call);
     this.#atWork++;
@@ -139,7 +139,7 @@ export class FairCalls {
     });
   }
 
-  #uncount(call: Begun): void {
+  #uncount(call: StartedJob): void {
     if (!call.counts) return;
     call.counts = false;
     this.#atWork--;
@@ -150,7 +150,7 @@ export class FairCalls {
   }
 
   #forgetLong(nowMs: number): void {
-    for (let call = this.#begun[this.#oldest]; call && nowMs - call.atMs > CALL_COUNTS_MS; ) {
+    for (let call = this.#begun[this.#oldest]; call && nowMs - call.atMs > CALL_SLOT_MS_MAX; ) {
       this.#uncount(call);
       call = this.#begun[this.#oldest];
     }
@@ -159,7 +159,7 @@ export class FairCalls {
   #hold(lane: LaneState, { sizeBytes }: Job): void {
     this.#held.push(lane);
     if (sizeBytes >= LARGE_CALL_BYTES_MIN) this.#isLargeHeld = true;
-    this.#holding ??= setTimeout(() => this.#release(), CALL_COUNTS_MS).unref();
+    this.#holding ??= setTimeout(() => this.#release(), CALL_SLOT_MS_MAX).unref();
   }
 
   #release(): void {

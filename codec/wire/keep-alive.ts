@@ -9,7 +9,7 @@ import {
 } from '../limits.ts';
 
 /** Starts a periodic timer that does not keep the process alive. */
-export type Every = (intervalMs: number, work: () => void) => { stop(): void };
+export type IntervalScheduler = (intervalMs: number, work: () => void) => { stop(): void };
 
 export interface KeepAliveTimes {
   readonly probeMs: number;
@@ -18,10 +18,10 @@ export interface KeepAliveTimes {
    * A custom timer. By default each connection has its own phase, which spreads the checks of a server's many
    * connections.
    */
-  readonly every?: Every | undefined;
+  readonly every?: IntervalScheduler | undefined;
 }
 
-const everyFromNow: Every = (intervalMs, work) => {
+const everyFromNow: IntervalScheduler = (intervalMs, work) => {
   const timer = setInterval(work, intervalMs).unref();
   return { stop: () => clearInterval(timer) };
 };
@@ -39,9 +39,9 @@ export interface KeepAliveOwner {
 export class KeepAlive {
   readonly #owner: KeepAliveOwner;
   readonly #times: KeepAliveTimes;
-  #timer: ReturnType<Every>;
+  #timer: ReturnType<IntervalScheduler>;
   #factor = 1;
-  #heardAt = performance.now();
+  #receivedAt = performance.now();
   /** When output last drained, or began to queue. */
   #sentAt = performance.now();
   #probed = false;
@@ -55,13 +55,13 @@ export class KeepAlive {
   }
 
   /** When data last arrived, on the clock of performance.now(). */
-  get heardAtMs(): number {
-    return this.#heardAt;
+  get receivedAtMs(): number {
+    return this.#receivedAt;
   }
 
   /** Records that data has arrived or that reading has resumed. */
-  heard(): void {
-    this.#heardAt = performance.now();
+  received(): void {
+    this.#receivedAt = performance.now();
     this.#probed = false;
   }
 
@@ -82,7 +82,7 @@ export class KeepAlive {
     this.#timer.stop();
   }
 
-  #startTimer(): ReturnType<Every> {
+  #startTimer(): ReturnType<IntervalScheduler> {
     const { every = everyFromNow, probeMs } = this.#times;
     return every(this.#factor * probeMs, () => this.#check());
   }
@@ -111,7 +111,7 @@ export class KeepAlive {
       this.#owner.giveUp('The other side stopped reading');
       return;
     }
-    const silentMs = now - this.#heardAt;
+    const silentMs = now - this.#receivedAt;
     if (this.#isTooSlow(now)) {
       this.#owner.giveUp('The other side sends a frame too slowly');
       return;

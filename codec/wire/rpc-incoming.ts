@@ -4,7 +4,7 @@
 import { withCause } from '../causes/causes.ts';
 import { MtError, toMtError } from '../errors.ts';
 import {
-  RPC_AT_WORK_MAX,
+  RPC_RUNNING_MAX,
   RPC_IN_FLIGHT_MAX,
   RPC_STREAMS_MAX,
   RPC_WAITING_BYTES_ALL_MAX,
@@ -31,7 +31,7 @@ export interface IncomingOptions {
   /** Runs work that handles the peer's input. An error in it closes the connection. */
   readonly guarded: (work: () => void) => void;
   /** Called when the load has decreased. */
-  readonly onLess: () => void;
+  readonly onLoadDecreased: () => void;
   /** Reports a handler's unexpected error for the log. The other side only gets INTERNAL. */
   readonly onHandlerError: (cause: unknown) => void;
 }
@@ -57,7 +57,7 @@ export class IncomingCalls {
 
   constructor(options: IncomingOptions) {
     this.#options = options;
-    this.#lane = options.fairCalls?.lane(() => this.#atWork < RPC_AT_WORK_MAX) ?? null;
+    this.#lane = options.fairCalls?.lane(() => this.#atWork < RPC_RUNNING_MAX) ?? null;
   }
 
   /** Whether the running and queued calls have reached a limit, so that reading should pause. Streams do not count. */
@@ -87,7 +87,7 @@ export class IncomingCalls {
       if (isNow) return this.#begin(payload, done);
       this.#options.guarded(() => this.#begin(copy, done));
       if (lane.waiting === 0) this.#cancelled.clear();
-      this.#options.onLess();
+      this.#options.onLoadDecreased();
     }, payload.length);
     isNow = false;
     // The payload is valid only as long as its chunk, so a queued call needs a copy.
@@ -161,10 +161,10 @@ export class IncomingCalls {
       const { strictParams, handlers } = this.#options;
       const schema = strictParams ? method.params : lenient(method.params);
       const params = checkSchema(raw, schema, `${name} request`);
-      const emit = (item: never) => this.#serving.has(id) && this.#answer('event', id, name, item);
+      const emit = (item: never) => this.#serving.has(id) && this.#respond('event', id, name, item);
       const handler = handlers![name]!;
       const result = await handler(params, { signal: abort.signal, timeoutMs, emit });
-      if (this.#serving.has(id)) this.#answer('reply', id, name, result);
+      if (this.#serving.has(id)) this.#respond('reply', id, name, result);
     } catch (error) {
       this.#refuse(id, toMtError(error));
     } finally {
@@ -173,7 +173,7 @@ export class IncomingCalls {
       this.#serving.delete(id);
       done();
       this.#lane?.wake();
-      this.#options.onLess();
+      this.#options.onLoadDecreased();
     }
   }
 
@@ -181,7 +181,7 @@ export class IncomingCalls {
    * Sends a reply or an event.
    * @throws MtError TOO_LARGE for an oversized value, since sending it would close the whole connection.
    */
-  #answer(type: 'event' | 'reply', id: number, name: string, value: unknown): boolean {
+  #respond(type: 'event' | 'reply', id: number, name: string, value: unknown): boolean {
     const known = this.#options.version() === 1 ? forVersion1(name, value) : value;
     const payload = encodeCbor([id, known]);
     if (payload.length > this.#options.valueMax) {

@@ -75,7 +75,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
       valueMax,
       send: (type, payload) => this.send(type, payload),
       guarded: (work) => this.#guarded(work),
-      onLess: () => this.#maybeResume(),
+      onLoadDecreased: () => this.#maybeResume(),
       onHandlerError: (cause) => this.duplex.emit('handlerError', cause),
     });
     this.ready = this.#ready.promise;
@@ -184,8 +184,8 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   }
 
   /** When data last arrived, by performance.now(); 0 if keepalives are off. */
-  get heardAtMs(): number {
-    return this.#keepAlive?.heardAtMs ?? 0;
+  get receivedAtMs(): number {
+    return this.#keepAlive?.receivedAtMs ?? 0;
   }
 
   readonly #onSent = (): void => this.#keepAlive?.sent();
@@ -209,7 +209,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
 
   #onData(chunk: Buffer): void {
     if (this.#over) return;
-    this.#keepAlive?.heard();
+    this.#keepAlive?.received();
     this.#guarded(() => this.#parser.push(chunk));
     // Backpressure: a peer that does not read its replies (to calls, pings or invalid calls) is not read either.
     if (this.#isFull()) this.#pause();
@@ -273,7 +273,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
   #maybeResume(): void {
     if (!this.#paused || this.#over || this.#isFull()) return;
     this.#paused = false;
-    this.#keepAlive?.heard();
+    this.#keepAlive?.received();
     this.duplex.resume();
   }
 }

@@ -21,9 +21,9 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Strips the later fields from a response or event of this method. */
-export function forVersion1(method: string, answer: unknown): unknown {
+export function forVersion1(method: string, response: unknown): unknown {
   const added = Object.hasOwn(ADDED, method) ? ADDED[method]! : [];
-  return added.length === 0 ? answer : without(answer, added);
+  return added.length === 0 ? response : without(response, added);
 }
 
 function without(value: unknown, names: readonly string[]): unknown {

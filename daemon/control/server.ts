@@ -7,7 +7,7 @@ import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/con
 import { MtError } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
 import { IS_SUPERVISED } from '../../codec/service/supervised.ts';
-import { type Pipe, proofOf } from '../../codec/system/network/pipes.ts';
+import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
 import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../base/system/disk-error.ts';
 import { accountHandlers } from './accounts/accounts.ts';
@@ -56,14 +56,14 @@ export class ControlServer {
   #stopChecks = (): void => {};
   readonly #connections = new Set<Connection>();
   readonly #log: Logger;
-  readonly #onStopAsked: () => void;
+  readonly #onStopRequested: () => void;
   /** The named pipe behind the socket on Windows. */
   #pipe: Pipe | null = null;
   #isEnding = false;
 
-  /** @param onStopAsked shuts the process down. */
-  constructor(context: ControlContext, log: Logger, onStopAsked: () => void) {
-    this.#onStopAsked = onStopAsked;
+  /** @param onStopRequested shuts the process down. */
+  constructor(context: ControlContext, log: Logger, onStopRequested: () => void) {
+    this.#onStopRequested = onStopRequested;
     this.#context = context;
     this.#log = log;
     this.#handlers = reportingDiskFull({
@@ -137,11 +137,11 @@ export class ControlServer {
       stop_daemon: () => {
         this.#isEnding = true;
         end();
-        this.#onStopAsked();
+        this.#onStopRequested();
         return new Promise(() => {});
       },
       prove_socket: ({ challenge }) => {
-        if (this.#pipe) return { proof: proofOf(this.#pipe, challenge) };
+        if (this.#pipe) return { proof: pipeProofOf(this.#pipe, challenge) };
         throw new MtError('INVALID_ARGUMENT', 'This socket has no key: only its user can make one there');
       },
     };
@@ -175,7 +175,7 @@ export class ControlServer {
  */
 function reportingDiskFull<H extends object>(handlers: H): H {
   const each = Object.entries(handlers) as [string, (params: never, call: never) => unknown][];
-  const saying = each.map(([name, handler]) => [
+  const wrapped = each.map(([name, handler]) => [
     name,
     async (params: never, call: never) => {
       try {
@@ -185,5 +185,5 @@ function reportingDiskFull<H extends object>(handlers: H): H {
       }
     },
   ]);
-  return Object.fromEntries(saying) as H;
+  return Object.fromEntries(wrapped) as H;
 }

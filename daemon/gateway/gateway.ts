@@ -22,9 +22,9 @@ import { readTrackerInfo } from '../base/process/tracker-info-file.ts';
 import { ownHosts } from '../base/system/network.ts';
 import { TrackerClient } from '../network/trackers/client.ts';
 import { ClusterTrust } from '../network/trackers/trust.ts';
-import { SettingsStore } from '../storage/database/settings-store.ts';
-import { Copies } from '../storage/local-content/copies.ts';
-import { askForProof } from '../transfers/proof/asker.ts';
+import { SettingsTable } from '../storage/database/settings-store.ts';
+import { LocalCopies } from '../storage/local-content/copies.ts';
+import { requestProof } from '../transfers/proof/asker.ts';
 import { Bundles } from '../transfers/reader/bundles.ts';
 import { Reader } from '../transfers/reader/reader.ts';
 import { SliceCache } from '../transfers/reader/slice-cache.ts';
@@ -34,7 +34,7 @@ import { Links } from './access/links.ts';
 import { listenForBrowsers } from './acme/https-port.ts';
 import { Renewer } from './acme/renewer.ts';
 import { DavRoutes } from './dav/routes.ts';
-import { dropCopies } from './dav/staged-files.ts';
+import { dropStagedCopies } from './dav/staged-files.ts';
 import { DownloadReports } from './http/download-reports.ts';
 import { Downloads } from './http/downloads.ts';
 import { makeRouter } from './http/routes.ts';
@@ -48,7 +48,7 @@ import type { GatewayArguments } from './process/arguments.ts';
 import { type Certificate, certificateFor, hostNamedBy, readCertificate } from './process/certificate.ts';
 import { gatewayFiles, openDataDir } from './process/data-dir.ts';
 import { emptyAfterPurges } from './process/purges.ts';
-import { announce, keepKeyRecorded } from './process/record-url.ts';
+import { announceGateway, keepKeyRecorded } from './process/record-url.ts';
 import { Drain } from './spool/drain.ts';
 import { Spool, type Upload } from './spool/spool.ts';
 import { recordStranded } from './spool/stranded.ts';
@@ -104,14 +104,14 @@ export async function startGateway(
   };
   if (certificate) warnAbout(certificate);
 
-  const settings = new SettingsStore(dataDir.db);
+  const settings = new SettingsTable(dataDir.db);
   const trackers = { trust: new ClusterTrust(settings, keyFingerprints, false), settings, addresses };
   const client = new TrackerClient({ ...trackers, identity });
   const spool = new Spool({ db: dataDir.db, directory: files.spool, sizeBytesMax: args.spoolBytes, log });
   const peers = new PeerPort({
     client,
     trust: trackers.trust,
-    copies: new Copies([spool]),
+    copies: new LocalCopies([spool]),
     log,
     // Nobody else is meant to reach a gateway whose address is loopback.
     listen: args.peerListen ?? (isLoopback(host) ? { host, port: 0 } : null),
@@ -124,7 +124,7 @@ export async function startGateway(
   const presence = new Presence({ client, trackerList: new TrackerList(client, settings), peers, log });
   void spool.synced.follow(presence);
   const onStranded = (uploads: readonly Upload[]) => recordStranded(args.dataDir, uploads);
-  const drain = new Drain({ spool, client, peers, presence, askForProof, log, onStranded });
+  const drain = new Drain({ spool, client, peers, presence, requestProof, log, onStranded });
   const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log, isOptional: true });
   const reader = new Reader(cache);
   const reports = new DownloadReports(client, log);
@@ -155,7 +155,7 @@ export async function startGateway(
   const empty = async (): Promise<void> => {
     await cache.drop(() => true);
     try {
-      if (!closing.signal.aborted) dropCopies(spool.staging);
+      if (!closing.signal.aborted) dropStagedCopies(spool.staging);
     } catch (error) {
       log.error({ err: error }, "WebDAV's temporary copies could not be dropped");
     }
@@ -163,7 +163,7 @@ export async function startGateway(
   void emptyAfterPurges(empty, presence, closing.signal);
   const recording = { url, fingerprint: identity.fingerprint, args, presence, signal: closing.signal };
   void keepKeyRecorded(recording);
-  const announcing = announce(recording).then((isKnown) => isKnown && log.info({ url }, 'links lead here'));
+  const announcing = announceGateway(recording).then((isKnown) => isKnown && log.info({ url }, 'links lead here'));
   return {
     url,
     port,
@@ -175,7 +175,7 @@ export async function startGateway(
     downloads,
     browsers,
     certificate: () => certificate,
-    announced: Promise.race([Promise.all([announcing, renewer?.tried]), sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
+    announced: Promise.race([Promise.all([announcing, renewer?.firstAttempt]), sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
     reloadCertificate: () => {
       try {
         if (!args.tls) return;

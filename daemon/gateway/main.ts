@@ -4,8 +4,8 @@ import { isWildcard } from '../../codec/auth/tracker-info.ts';
 import { exitOnUncaught, exitWith, stopOnSignal } from '../../codec/service/lifecycle.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { notifySystemd } from '../../codec/service/notify.ts';
-import { tellSupervisor } from '../../codec/service/supervised.ts';
-import { PackageDirectory, requireIntact } from '../../codec/system/packages/package-directory.ts';
+import { reportToSupervisor } from '../../codec/service/supervised.ts';
+import { PackageDirectory, requireIntactPackages } from '../../codec/system/packages/package-directory.ts';
 import { returnMemoryWhenIdle } from '../../codec/system/process/idle-memory.ts';
 import { onReloadSignal } from '../../codec/system/process/signals.ts';
 import { endStartUp } from '../../codec/system/process/start-up.ts';
@@ -15,7 +15,7 @@ import { type RunningGateway, startGateway } from './gateway.ts';
 import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';
 import { setAtLogin } from './process/at-login.ts';
-import { withAgreement } from './process/terms.ts';
+import { withTermsAgreement } from './process/terms.ts';
 import { describeStranded, runStranded } from './stranded-command.ts';
 
 /**
@@ -31,9 +31,9 @@ async function main(): Promise<void> {
     return void process.stdout.write(`${args.json ? JSON.stringify(result) : describeStranded(result)}\n`);
   }
   const packages = args.packages && new PackageDirectory(args.packages.path);
-  if (args.packages?.isTyped && args.atLogin !== false) await requireIntact(packages!);
-  if (args.atLogin === null) return await run(await withAgreement(args), packages);
-  const text = setAtLogin(await withAgreement(args), process.env);
+  if (args.packages?.isTyped && args.atLogin !== false) await requireIntactPackages(packages!);
+  if (args.atLogin === null) return await run(await withTermsAgreement(args), packages);
+  const text = setAtLogin(await withTermsAgreement(args), process.env);
   process.stdout.write(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
 }
 
@@ -51,7 +51,7 @@ async function run(args: GatewayArguments, packages: PackageDirectory | null): P
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
   await gateway.announced;
   const finds_address = args.url === null && !args.tls && (args.listen === null || isWildcard(args.listen.host));
-  tellSupervisor({ data_dir: args.dataDir, finds_address, version: packageJson.version });
+  reportToSupervisor({ data_dir: args.dataDir, finds_address, version: packageJson.version });
   process.stdout.write(`${readyText(args, gateway)}\n`);
   await notifySystemd(log, 'READY=1');
 }

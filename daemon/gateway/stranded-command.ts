@@ -4,9 +4,9 @@ import { printable } from '../../codec/ids.ts';
 import { escapeBidi } from '../../codec/text/bidi.ts';
 import { formatSize } from '../../codec/text/size-text.ts';
 import type { StrandedArguments } from './process/arguments.ts';
-import { copyStranded, discardStranded, listStranded, type Stranded } from './spool/stranded.ts';
+import { copyStranded, discardStranded, listStranded, type StrandedUpload } from './spool/stranded.ts';
 
-interface Row extends Stranded {
+interface Row extends StrandedUpload {
   copied_to: string | null;
   discarded: boolean;
 }

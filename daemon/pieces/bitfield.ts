@@ -85,7 +85,7 @@ function* bitsOf(word: number, wordIndex: number): Generator<number> {
 }
 
 /** Returns the first value of a generator of pieces, or null. */
-export function first(pieces: Generator<number>): number | null {
+export function firstPieceOf(pieces: Generator<number>): number | null {
   const next = pieces.next();
   return next.done ? null : next.value;
 }

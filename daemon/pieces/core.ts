@@ -8,9 +8,9 @@ import { Holdback } from './holdback.ts';
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 import { Notifier } from './notifier.ts';
-import type { BanReason, LinkRole, NeighbourId, TransferAction } from './types.ts';
+import type { BanReason, ConnectionRole, NeighbourId, TransferAction } from './types.ts';
 
-export class Core {
+export class TransferContext {
   readonly geometry: Geometry;
   readonly table: NeighbourTable;
   /** Uniform in [0, 1). */
@@ -22,7 +22,7 @@ export class Core {
   nowMs = 0;
   private actions: TransferAction[] = [];
   /** The neighbours to ban at the end of the current step. */
-  readonly condemned = new Map<Neighbour, BanReason>();
+  readonly pendingBans = new Map<Neighbour, BanReason>();
 
   constructor(geometry: Geometry, table: NeighbourTable, random: () => number) {
     this.geometry = geometry;
@@ -36,13 +36,13 @@ export class Core {
     this.actions.push(action);
   }
 
-  send(neighbour: NeighbourId, role: LinkRole, message: PieceMessage): void {
+  send(neighbour: NeighbourId, role: ConnectionRole, message: PieceMessage): void {
     this.actions.push({ type: 'send', neighbour, role, message });
   }
 
   /** Bans a neighbour at the end of the current event, so that no entry vanishes during an iteration. */
   ban(neighbour: Neighbour, reason: BanReason): void {
-    this.condemned.set(neighbour, reason);
+    this.pendingBans.set(neighbour, reason);
   }
 
   takeActions(): TransferAction[] {

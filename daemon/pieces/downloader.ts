@@ -10,10 +10,10 @@
  * A piece is in exactly one of these states. Blocks of an orphan are kept and the rest is fetched elsewhere.
  */
 import { Assembly } from './assembly.ts';
-import { first } from './bitfield.ts';
-import type { Core } from './core.ts';
+import { firstPieceOf } from './bitfield.ts';
+import type { TransferContext } from './core.ts';
 import { blockAround, blockAt, blockCount, isWholePiece, pieceIndex } from './geometry.ts';
-import { type AcceptMessage, isWhole } from './messages.ts';
+import { type AcceptMessage, acceptsWholePiece } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import { rarest } from './offer-picker.ts';
 import { Source } from './source.ts';
@@ -35,7 +35,7 @@ const ENDGAME_DELAY_MS_CPU_BOUND = 2000;
 export class Downloader {
   bytesUseless = 0;
   private paused = false;
-  private readonly core: Core;
+  private readonly core: TransferContext;
   private readonly orphansMax: number;
   private readonly firstPieces: number;
   private readonly sources = new Map<NeighbourId, Source>();
@@ -49,7 +49,7 @@ export class Downloader {
   /** Pieces that failed with several contributors: fetched from one source only, so that the next failure has one culprit. */
   private readonly soleSource = new Set<number>();
 
-  constructor(core: Core, orphansMax: number, firstPieces: number) {
+  constructor(core: TransferContext, orphansMax: number, firstPieces: number) {
     this.core = core;
     this.timings = new SourceTimings(core.geometry, this.sources);
     this.orphansMax = orphansMax;
@@ -67,11 +67,11 @@ export class Downloader {
     return pieces;
   }
 
-  linkUp(neighbour: Neighbour): void {
+  onPeerConnected(neighbour: Neighbour): void {
     this.sources.set(neighbour.id, new Source(neighbour, this.core.nowMs));
   }
 
-  linkDown(id: NeighbourId): void {
+  onPeerDisconnected(id: NeighbourId): void {
     const source = this.sources.get(id);
     if (!source) return;
     this.sources.delete(id);
@@ -88,10 +88,10 @@ export class Downloader {
     for (let piece = offer.piece; piece < offer.piece + (offer.count ?? 1); piece++) {
       const last = accepts.at(-1);
       const count = last?.count ?? 1;
-      const accept = this.answer(source, piece, offer.endgame, last ? last.piece + count : null);
+      const accept = this.respondToOffer(source, piece, offer.endgame, last ? last.piece + count : null);
       if (!accept) continue;
       const isNext = last && accept.offered === last.offered + count && accept.piece === last.piece + count;
-      if (isNext && isWhole(last) && isWhole(accept)) {
+      if (isNext && acceptsWholePiece(last) && acceptsWholePiece(accept)) {
         accepts[accepts.length - 1] = { ...last, count: count + 1 };
         source.continued.add(accept.piece - 1);
       } else accepts.push(accept);
@@ -116,7 +116,7 @@ export class Downloader {
   }
 
   onHeld(id: NeighbourId): void {
-    this.sources.get(id)?.excuse(this.core.nowMs);
+    this.sources.get(id)?.resetTimeouts(this.core.nowMs);
   }
 
   /**
@@ -161,7 +161,7 @@ export class Downloader {
     this.verifying.delete(piece);
     this.soleSource.delete(piece);
     this.core.table.addMine(piece);
-    this.core.notifier.tell('have', piece);
+    this.core.notifier.notify('have', piece);
   }
 
   /** Marks a piece as needed again after a wrong hash (`isBlamed`) or a failed write. */
@@ -170,7 +170,7 @@ export class Downloader {
     if (!assembly) return;
     this.verifying.delete(piece);
     this.core.table.setNeeded(piece, true);
-    this.core.notifier.tell('want', piece);
+    this.core.notifier.notify('want', piece);
     if (isBlamed) this.blame(assembly);
   }
 
@@ -204,12 +204,12 @@ export class Downloader {
           [...source.accepted.keys()].filter((piece) => this.hasOtherSource(piece, source)),
         );
       }
-      this.answerDeferred(source);
+      this.respondToDeferred(source);
     }
   }
 
   /** Declines or defers the offer of one piece, or returns the accept to send. @param next as in `choose`. */
-  private answer(source: Source, piece: number, endgame: boolean, next: number | null): AcceptMessage | null {
+  private respondToOffer(source: Source, piece: number, endgame: boolean, next: number | null): AcceptMessage | null {
     const cameAhead = source.ahead.delete(piece);
     // This offer crossed an accept that already chose the same piece, so it needs no response.
     if (source.accepted.has(piece)) return null;
@@ -250,7 +250,7 @@ export class Downloader {
       nowMs - this.sources.get(id)!.accepted.get(piece)! < ENDGAME_DELAY_MS_CPU_BOUND;
     if (cpu.isBound && [...assembly.sources].some(isRecent)) return false;
     const isStalled =
-      assembly.sources.size === 0 || nowMs - assembly.progressAtMs >= this.timings.patienceMs(assembly.sources);
+      assembly.sources.size === 0 || nowMs - assembly.progressAtMs >= this.timings.stallTimeoutMs(assembly.sources);
     if (isStalled) return assembly.sources.size < ENDGAME_SOURCES_MAX;
     return (
       assembly.sources.size <= 1 && this.core.table.needed.count === 0 && this.timings.isWorthSecond(source, assembly)
@@ -273,7 +273,7 @@ export class Downloader {
     }
     if (table.needed.count === 0) return null;
     const candidates = neededOf(neighbour, table);
-    return table.receiverCount > 0 ? rarest(this.core, candidates) : first(candidates);
+    return table.receiverCount > 0 ? rarest(this.core, candidates) : firstPieceOf(candidates);
   }
 
   private accept(source: Source, offered: number, piece: number): AcceptMessage {
@@ -287,7 +287,7 @@ export class Downloader {
     const reverse = assembly.sources.size > 0;
     if (!reverse) {
       assembly.progressAtMs = core.nowMs;
-      core.notifier.tell('getting', piece);
+      core.notifier.notify('getting', piece);
     }
     if (this.soleSource.has(piece) && !assembly.isEmpty) assembly = this.restart(assembly);
     assembly.sources.add(id);
@@ -321,7 +321,7 @@ export class Downloader {
     last.arrived.count++;
     if (isContinued) return;
     this.acknowledge(last);
-    for (const id of assembly.sources) this.answerDeferred(this.sources.get(id)!);
+    for (const id of assembly.sources) this.respondToDeferred(this.sources.get(id)!);
   }
 
   /** Sends `got` for the source's arrived pieces, and has them verified. */
@@ -334,7 +334,7 @@ export class Downloader {
     this.core.act({ type: 'verify', ...run });
   }
 
-  private answerDeferred(source: Source): void {
+  private respondToDeferred(source: Source): void {
     for (const [piece, endgame] of source.deferred) {
       if (source.mustDefer(this.core)) return;
       source.deferred.delete(piece);
@@ -358,16 +358,16 @@ export class Downloader {
   }
 
   /** Unassigns a piece from a source. Without another source the piece is needed again, and its blocks are kept. */
-  private release(source: Source, piece: number, isTold: boolean): void {
+  private release(source: Source, piece: number, sendsCancel: boolean): void {
     this.acknowledge(source);
     source.accepted.delete(piece);
     source.continued.delete(piece);
     const assembly = this.assemblies.get(piece)!;
     assembly.sources.delete(source.neighbour.id);
-    if (isTold) this.core.send(source.neighbour.id, 'download', { type: 'cancel', piece });
+    if (sendsCancel) this.core.send(source.neighbour.id, 'download', { type: 'cancel', piece });
     if (assembly.sources.size > 0) return;
     this.core.table.setNeeded(piece, true);
-    this.core.notifier.tell('want', piece);
+    this.core.notifier.notify('want', piece);
     if (assembly.isEmpty) {
       this.assemblies.delete(piece);
       return;
@@ -405,6 +405,6 @@ export class Downloader {
   }
 }
 
-function* neededOf(neighbour: Neighbour, table: Core['table']): Generator<number> {
+function* neededOf(neighbour: Neighbour, table: TransferContext['table']): Generator<number> {
   for (const piece of neighbour.have.without(table.mine)) if (table.needed.has(piece)) yield piece;
 }

@@ -7,7 +7,7 @@ import type { Neighbour } from './neighbour-table.ts';
 import type { NeighbourId } from './types.ts';
 import type { Receiver } from './upload-window.ts';
 
-export class GivenFresh {
+export class FreshPieceLedger {
   private readonly holders = new Map<number, Receiver>();
   private readonly receivers: ReadonlyMap<NeighbourId, Receiver>;
 

@@ -19,7 +19,7 @@ export interface PieceList {
 }
 
 /** A range of the new content, starting at `at`, that may be in the basis at `from`. */
-export interface Run {
+export interface BasisRun {
   readonly at: number;
   readonly from: number;
   readonly size: number;
@@ -29,7 +29,7 @@ export interface Run {
 export interface Guess {
   readonly piece: number;
   /** Ascending, without gaps. */
-  readonly runs: readonly Run[];
+  readonly runs: readonly BasisRun[];
 }
 
 /** A file within a content. */
@@ -40,7 +40,7 @@ export interface ListedFile {
 }
 
 /** Pieces from `first` up to and including `last`. */
-export interface Stretch {
+export interface PieceRange {
   readonly first: number;
   readonly last: number;
 }
@@ -74,7 +74,7 @@ export function guessByHash(next: PieceList, old: PieceList): Guess[] {
  * Locates a directory's files in its basis: by name, or by size for a renamed file. For a file that grew, only the old
  * length is guessed.
  */
-export function guessByList(next: readonly ListedFile[], old: readonly ListedFile[]): Run[] {
+export function guessByList(next: readonly ListedFile[], old: readonly ListedFile[]): BasisRun[] {
   const byPath = new Map(old.map((file) => [file.path, file]));
   const kept = new Set(next.filter(({ path, size }) => byPath.get(path)?.size === size).map(({ path }) => path));
   const bySize = new Map<number, ListedFile[]>();
@@ -84,7 +84,7 @@ export function guessByList(next: readonly ListedFile[], old: readonly ListedFil
     if (others) others.push(file);
     else bySize.set(file.size, [file]);
   }
-  const runs: Run[] = [];
+  const runs: BasisRun[] = [];
   for (const { path, position: at, size } of next) {
     const same = byPath.get(path);
     const found = kept.has(path) ? same : (bySize.get(size)?.shift() ?? same);
@@ -99,7 +99,7 @@ export function guessByList(next: readonly ListedFile[], old: readonly ListedFil
 }
 
 /** Returns the parts of these runs that cover `size` bytes at `position`, in order; null if there is a gap. */
-export function cutRuns(runs: readonly Run[], position: number, size: number): Run[] | null {
+export function cutRuns(runs: readonly BasisRun[], position: number, size: number): BasisRun[] | null {
   let low = 0;
   let high = runs.length;
   while (low < high) {
@@ -107,7 +107,7 @@ export function cutRuns(runs: readonly Run[], position: number, size: number): R
     if (runs[middle]!.at + runs[middle]!.size <= position) low = middle + 1;
     else high = middle;
   }
-  const parts: Run[] = [];
+  const parts: BasisRun[] = [];
   for (let at = position; at < position + size; low++) {
     const run = runs[low];
     if (!run || run.at > at) return null;
@@ -123,8 +123,8 @@ export function cutRuns(runs: readonly Run[], position: number, size: number): R
  * @param missing in ascending order.
  * @param least the shortest range that is worth a probe.
  */
-export function stretchesOf(missing: readonly number[], least: number): Stretch[] {
-  const found: Stretch[] = [];
+export function pieceRangesOf(missing: readonly number[], least: number): PieceRange[] {
+  const found: PieceRange[] = [];
   for (let from = 0; from < missing.length; ) {
     let to = from;
     while (missing[to + 1] === missing[to]! + 1) to++;
@@ -135,7 +135,7 @@ export function stretchesOf(missing: readonly number[], least: number): Stretch[
 }
 
 /** Chooses this many probe pieces in each range, including its first. They are fetched to locate the others. */
-export function probesIn(stretches: readonly Stretch[], each: number): number[] {
+export function probesIn(stretches: readonly PieceRange[], each: number): number[] {
   return stretches.flatMap(({ first, last }) => {
     const length = last - first + 1;
     const count = Math.min(each, length);

@@ -28,20 +28,20 @@ export class Holdback {
   }
 
   /** Whether any piece is held back, which means that the swarm is spreading pieces well. */
-  get isAny(): boolean {
+  get isActive(): boolean {
     return this.pieces.length > 0;
   }
 
   /** Holds a piece back, if applicable, after its last block came from this neighbour. */
   noteArrival(piece: number, from: Neighbour, nowMs: number): void {
-    this.wake(nowMs);
+    this.releaseDue(nowMs);
     if (this.isNearEnd || from.have.complete || this.table.receiverCount < CROWD) return;
     this.pieces.push({ piece, untilMs: nowMs + REST_MS });
     this.table.setHeldBack(piece, true);
   }
 
   /** Makes the pieces whose delay has ended offerable. */
-  wake(nowMs: number): void {
+  releaseDue(nowMs: number): void {
     const { pieces, table } = this;
     this.isNearEnd ||= table.mine.size - table.mine.count <= LAST_PIECES + pieces.length;
     while (pieces.length > 0 && (this.isNearEnd || pieces[0]!.untilMs <= nowMs))

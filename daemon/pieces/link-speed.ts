@@ -2,20 +2,20 @@
  * Estimates this node's uplink speed from acknowledged pieces. Socket writes do not measure it, since TCP buffers hold
  * many seconds of a slow uplink.
  */
-import type { Core } from './core.ts';
+import type { TransferContext } from './core.ts';
 
 /** An uplink on which a piece takes this long counts as slow. Choices are then made as late as possible. */
 const SLOW_PIECE_MS = 250;
 /** The averaging window. */
 const SPAN_MS = 2_000;
 
-export class LinkSpeed {
+export class UplinkSpeed {
   /** Bytes per ms, measured while acknowledged pieces were in flight; 0 if unknown. */
   private arrivedPerMs = 0;
   private span = { bytes: 0, ms: 0, lastAtMs: 0 };
-  private readonly core: Core;
+  private readonly core: TransferContext;
 
-  constructor(core: Core) {
+  constructor(core: TransferContext) {
     this.core = core;
   }
 

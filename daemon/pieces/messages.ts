@@ -76,7 +76,7 @@ export interface AcceptMessage {
 }
 
 /** Reports whether an accept requests every block, in order. Only such pieces form runs. */
-export function isWhole({ ranges, reverse }: Pick<AcceptMessage, 'ranges' | 'reverse'>): boolean {
+export function acceptsWholePiece({ ranges, reverse }: Pick<AcceptMessage, 'ranges' | 'reverse'>): boolean {
   return ranges.length === 0 && !reverse;
 }
 

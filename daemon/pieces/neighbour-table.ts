@@ -6,7 +6,7 @@
  */
 import { Bitfield } from './bitfield.ts';
 import { RarityIndex } from './rarity-index.ts';
-import type { LinkRole, NeighbourId } from './types.ts';
+import type { ConnectionRole, NeighbourId } from './types.ts';
 
 /**
  * How long a `getting` claim is trusted. A false one cannot starve anybody, and expiry costs only an occasional
@@ -80,7 +80,7 @@ export class NeighbourTable {
   }
 
   /** Records a new connection, and creates the neighbour if needed. No connection in this role may exist. */
-  linkUp(id: NeighbourId, role: LinkRole, { userId, rttMs }: { userId: string; rttMs: number | null }): Neighbour {
+  onPeerConnected(id: NeighbourId, role: ConnectionRole, { userId, rttMs }: { userId: string; rttMs: number | null }): Neighbour {
     const neighbour = this.neighbours.get(id) ?? newNeighbour(id, userId, this.mine.size);
     this.neighbours.set(id, neighbour);
     if (rttMs !== null) this.noteRtt(id, rttMs);
@@ -91,7 +91,7 @@ export class NeighbourTable {
   }
 
   /** Records a closed connection, and removes the neighbour if that was its last. Returns whether it did. */
-  linkDown(neighbour: Neighbour, role: LinkRole): boolean {
+  onPeerDisconnected(neighbour: Neighbour, role: ConnectionRole): boolean {
     neighbour[role] = false;
     if (role === 'upload') this.countReceiver(neighbour, -1);
     else if (neighbour.usefulCount > 0) this.sourceCount--;

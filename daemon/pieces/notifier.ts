@@ -4,7 +4,7 @@
  */
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
-import type { LinkRole, NeighbourId } from './types.ts';
+import type { ConnectionRole, NeighbourId } from './types.ts';
 
 /**
  * Each neighbour adds this much to the batch interval. A seeder must learn soon what this node is getting elsewhere, or
@@ -27,17 +27,17 @@ const NOTIFICATION_TYPES = ['have', 'getting', 'want'] as const;
 type NotificationType = (typeof NOTIFICATION_TYPES)[number];
 
 /** The part of core.ts that the notifier needs. */
-interface Teller {
+interface NotifierContext {
   readonly nowMs: number;
   readonly table: NeighbourTable;
-  readonly holdback: { readonly isAny: boolean };
+  readonly holdback: { readonly isActive: boolean };
   readonly cpu: { readonly isBound: boolean };
-  send(neighbour: NeighbourId, role: LinkRole, message: PieceMessage): void;
+  send(neighbour: NeighbourId, role: ConnectionRole, message: PieceMessage): void;
 }
 
 /** Notifications not yet sent to one class of neighbours. */
 class Batch {
-  toldAtMs = Number.NEGATIVE_INFINITY;
+  sentAtMs = Number.NEGATIVE_INFINITY;
   isEmpty = true;
   private haves: number[] = [];
   /** Pieces whose latest notification is `getting` (true) or `want` (false). */
@@ -53,7 +53,7 @@ class Batch {
   take(nowMs: number): { type: NotificationType; pieces: number[] }[] {
     const pieces: Record<NotificationType, number[]> = { have: this.haves, getting: [], want: [] };
     for (const [piece, isGetting] of this.intents) pieces[isGetting ? 'getting' : 'want'].push(piece);
-    this.toldAtMs = nowMs;
+    this.sentAtMs = nowMs;
     this.isEmpty = true;
     this.haves = [];
     this.intents.clear();
@@ -62,7 +62,7 @@ class Batch {
 }
 
 export class Notifier {
-  private readonly teller: Teller;
+  private readonly context: NotifierContext;
   /**
    * The batch for seeders, and for neighbours whose bitfield has not arrived. If those are leechers, they get some
    * notifications twice.
@@ -72,11 +72,11 @@ export class Notifier {
   private readonly forLeechers = new Batch();
   private dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(teller: Teller) {
-    this.teller = teller;
+  constructor(context: NotifierContext) {
+    this.context = context;
   }
 
-  tell(type: NotificationType, piece: number): void {
+  notify(type: NotificationType, piece: number): void {
     this.forSeeders.add(type, piece);
     this.forLeechers.add(type, piece);
   }
@@ -87,18 +87,18 @@ export class Notifier {
   }
 
   flushIfDue(): void {
-    const { nowMs, table, holdback } = this.teller;
+    const { nowMs, table, holdback } = this.context;
     if (nowMs < this.dueAtMs()) return;
     this.dueMs = nowMs + this.batchMs();
     const mayWait =
-      table.neighbours.size > 0 && holdback.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_HELD_BACK;
+      table.neighbours.size > 0 && holdback.isActive && nowMs - this.forLeechers.sentAtMs < BATCH_MS_HELD_BACK;
     const toSeeders = this.forSeeders.take(nowMs);
     const toLeechers = mayWait ? [] : this.forLeechers.take(nowMs);
     for (const neighbour of table.neighbours.values()) {
       for (const message of neighbour.cameComplete === false ? toLeechers : toSeeders) {
         // A lone neighbour is the one whose offer was accepted, so it knows already.
         if (message.type === 'getting' && table.neighbours.size === 1) continue;
-        this.teller.send(neighbour.id, notificationRole(neighbour), message);
+        this.context.send(neighbour.id, notificationRole(neighbour), message);
       }
     }
   }
@@ -108,8 +108,8 @@ export class Notifier {
    * trip. The nearest neighbour counts, since a busy neighbour's round trip is inflated.
    */
   private batchMs(): number {
-    if (this.teller.cpu.isBound) return BATCH_MS_CPU_BOUND;
-    const { neighbours, receiverCount } = this.teller.table;
+    if (this.context.cpu.isBound) return BATCH_MS_CPU_BOUND;
+    const { neighbours, receiverCount } = this.context.table;
     let nearestMs = BATCH_MS_MAX_NEAR;
     for (const { rttMs } of neighbours.values()) nearestMs = Math.min(nearestMs, rttMs);
     const base = Math.min(BATCH_MS_MAX, BATCH_MS_PER_NEIGHBOUR * neighbours.size);
@@ -121,6 +121,6 @@ export class Notifier {
  * Chooses the connection for notifications. On a download connection this side sends no content, so they never wait
  * behind a block.
  */
-function notificationRole(neighbour: Neighbour): LinkRole {
+function notificationRole(neighbour: Neighbour): ConnectionRole {
   return neighbour.download ? 'download' : 'upload';
 }

@@ -5,8 +5,8 @@
  * smallest deficit, a leecher the fewest pieces. Ties are random, except that a lone seeder sends fresh pieces in file
  * order. Receivers then write sequentially, and have hashed the whole file when the last piece arrives.
  */
-import { first } from './bitfield.ts';
-import type { Core } from './core.ts';
+import { firstPieceOf } from './bitfield.ts';
+import type { TransferContext } from './core.ts';
 import type { Neighbour } from './neighbour-table.ts';
 
 /** Candidates sampled before an exhaustive search. The first nearly always fits. */
@@ -33,7 +33,7 @@ export interface Offer<C extends Candidate> {
  * @param freshFrom fresh pieces are offered in order from this one on, or at random if null.
  */
 export function pickOffer<C extends Candidate>(
-  core: Core,
+  core: TransferContext,
   eligible: readonly C[],
   freshFrom: number | null,
 ): Offer<C> | null {
@@ -42,7 +42,7 @@ export function pickOffer<C extends Candidate>(
   if (table.receiverCount === 1) {
     // A lone receiver gets the pieces in order, which suits disks and the running whole-file hash.
     const receiver = eligible[0]!;
-    const piece = first(table.servable.without(receiver.neighbour.known));
+    const piece = firstPieceOf(table.servable.without(receiver.neighbour.known));
     return piece === null ? null : { receiver, piece };
   }
   const isLacked = (piece: number) => eligible.some(({ neighbour }) => !neighbour.known.has(piece));
@@ -61,7 +61,7 @@ export function pickOffer<C extends Candidate>(
  * @param isOpen whether the receiver may be offered a piece.
  */
 export function runAround(
-  { table }: Core,
+  { table }: TransferContext,
   chosen: number,
   countMax: number,
   isOpen: (piece: number) => boolean,
@@ -81,7 +81,7 @@ export function runAround(
 
 /** Returns a piece that somebody is getting elsewhere, for a node that has nothing else to give. */
 export function pickEndgameOffer<C extends Candidate>(
-  core: Core,
+  core: TransferContext,
   eligible: readonly C[],
   isOpen: (receiver: C, piece: number) => boolean,
 ): Offer<C> | null {
@@ -100,7 +100,7 @@ export function pickEndgameOffer<C extends Candidate>(
   return null;
 }
 
-function pickExhaustively<C extends Candidate>(core: Core, eligible: readonly C[]): Offer<C> | null {
+function pickExhaustively<C extends Candidate>(core: TransferContext, eligible: readonly C[]): Offer<C> | null {
   const rest = [...eligible];
   for (let tries = 0; tries < EXHAUSTIVE_RECEIVERS_MAX && rest.length > 0; tries++) {
     const receiver = preferred(core, rest);
@@ -111,12 +111,12 @@ function pickExhaustively<C extends Candidate>(core: Core, eligible: readonly C[
   return null;
 }
 
-function* offerableTo({ table }: Core, { known }: Neighbour): Generator<number> {
+function* offerableTo({ table }: TransferContext, { known }: Neighbour): Generator<number> {
   for (const piece of table.servable.without(known)) if (table.offerable.has(piece)) yield piece;
 }
 
 /** Returns the rarest of the pieces, ties at random; null if there are none. */
-export function rarest(core: Core, pieces: Iterable<number>): number | null {
+export function rarest(core: TransferContext, pieces: Iterable<number>): number | null {
   let best: number | null = null;
   let ties = 0;
   for (const piece of pieces) {
@@ -129,7 +129,7 @@ export function rarest(core: Core, pieces: Iterable<number>): number | null {
   return best;
 }
 
-function preferred<C extends Candidate>(core: Core, receivers: readonly C[]): C {
+function preferred<C extends Candidate>(core: TransferContext, receivers: readonly C[]): C {
   const isComplete = core.table.mine.complete;
   const cost = (receiver: C) => (isComplete ? receiver.deficit : receiver.neighbour.have.count);
   let best: C[] = [];

@@ -48,7 +48,7 @@ export class Pacer {
   private piecesPerMs = 0;
   private rttMs = 0;
   private emptyRounds = 0;
-  private answeredAtMs = 0;
+  private respondedAtMs = 0;
   private measuredAtMs = 0;
   private heldAtMs = Number.NEGATIVE_INFINITY;
   /** The current trial: its start, and the late arrivals minus the punctual ones since then. */
@@ -89,11 +89,11 @@ export class Pacer {
   }
 
   /** Adjusts the pace after a distant receiver responded to an offer in `tookMs`. */
-  noteAnswer(from: Pick<Neighbour, 'id' | 'rttMs'>, { tookMs, nowMs }: { tookMs: number; nowMs: number }): void {
-    this.queue.noteAnswer(from, { tookMs, nowMs });
+  noteResponse(from: Pick<Neighbour, 'id' | 'rttMs'>, { tookMs, nowMs }: { tookMs: number; nowMs: number }): void {
+    this.queue.noteResponse(from, { tookMs, nowMs });
     this.rttMs = this.rttMs === 0 ? from.rttMs : this.rttMs + (from.rttMs - this.rttMs) / ARRIVALS_MIN;
-    const rounds = Math.min(1, (nowMs - this.answeredAtMs) / this.rttMs);
-    this.answeredAtMs = nowMs;
+    const rounds = Math.min(1, (nowMs - this.respondedAtMs) / this.rttMs);
+    this.respondedAtMs = nowMs;
     const arriving = this.arrivingPerMs;
     if (arriving === null) {
       if (nowMs - this.measuredAtMs > ARRIVAL_ROUNDS * this.rttMs) this.piecesPerMs = 0;

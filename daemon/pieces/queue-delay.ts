@@ -19,7 +19,7 @@ const LAST_ROUNDS = 3;
 /** A queue that never shrank in this time despite our pacing is cross traffic. Yielding to it would starve us. */
 const BASE_ROUNDS = 12;
 
-interface Answer {
+interface Sample {
   readonly atMs: number;
   /** The delay in excess of the round-trip time. */
   readonly waitMs: number;
@@ -28,28 +28,28 @@ interface Answer {
 export class QueueDelay {
   /** The queueing delay that this node causes. */
   ms = 0;
-  private readonly recent: Answer[] = [];
-  private readonly lastOf = new Map<NeighbourId, Answer>();
+  private readonly recent: Sample[] = [];
+  private readonly lastOf = new Map<NeighbourId, Sample>();
   /** The base delay without our traffic. Negative if the round-trip times were overestimated. */
   private baseMs = 0;
   private shortest: { sinceMs: number; waitMs: number } | null = null;
 
-  noteAnswer(
+  noteResponse(
     { id, rttMs }: Pick<Neighbour, 'id' | 'rttMs'>,
     { tookMs, nowMs }: { tookMs: number; nowMs: number },
   ): void {
-    const answer = { atMs: nowMs, waitMs: Math.max(-QUEUE_MS_WANTED / 2, tookMs - rttMs) };
+    const sample = { atMs: nowMs, waitMs: Math.max(-QUEUE_MS_WANTED / 2, tookMs - rttMs) };
     const { recent, lastOf } = this;
-    if (recent.push(answer) > RECENT_MAX) recent.shift();
+    if (recent.push(sample) > RECENT_MAX) recent.shift();
     while (recent.length > RECENT_MIN && recent[0]!.atMs < nowMs - RECENT_ROUNDS * rttMs) recent.shift();
-    lastOf.set(id, answer);
+    lastOf.set(id, sample);
     for (const [other, { atMs }] of lastOf) if (atMs < nowMs - LAST_ROUNDS * rttMs) lastOf.delete(other);
     const waitMs = Math.min(...[...recent, ...lastOf.values()].map((one) => one.waitMs));
     this.noteBase({ atMs: nowMs, waitMs }, rttMs);
     this.ms = waitMs - this.baseMs;
   }
 
-  private noteBase({ atMs, waitMs }: Answer, rttMs: number): void {
+  private noteBase({ atMs, waitMs }: Sample, rttMs: number): void {
     this.baseMs = Math.min(this.baseMs, waitMs);
     this.shortest ??= { sinceMs: atMs, waitMs };
     this.shortest.waitMs = Math.min(this.shortest.waitMs, waitMs);

@@ -12,7 +12,7 @@ import type { Geometry } from './geometry.ts';
  * `runMs` is the time that one run should take. A path below `bytesPerMsMin` gets single pieces: its CPU cost is small,
  * and choices that are made late spread pieces better.
  */
-const LINK_BOUND = { runMs: 20, bytesPerMsMin: 25_000 };
+const NETWORK_BOUND = { runMs: 20, bytesPerMsMin: 25_000 };
 /** When either end is CPU-bound, the measured rate is a share of that CPU, and fewer events raise it. */
 const CPU_BOUND = { runMs: 300, bytesPerMsMin: 3_000 };
 /** A swarm ends a few run times after its fluid bound, so a run is at most this part of the file. */
@@ -52,8 +52,8 @@ export class RunLength {
    */
   pieces(bytesPerSMax: number, isCpuBound: boolean): number | null {
     // Under a low limit, a long run would keep the other receivers waiting.
-    const isLimited = bytesPerSMax / 1000 < LINK_BOUND.bytesPerMsMin;
-    const { runMs, bytesPerMsMin } = isCpuBound && !isLimited ? CPU_BOUND : LINK_BOUND;
+    const isLimited = bytesPerSMax / 1000 < NETWORK_BOUND.bytesPerMsMin;
+    const { runMs, bytesPerMsMin } = isCpuBound && !isLimited ? CPU_BOUND : NETWORK_BOUND;
     const bytesPerMs = Math.min(bytesPerSMax / 1000, this.bytes / (this.busyMs + PRIOR_MS));
     if (bytesPerMs < bytesPerMsMin) return null;
     return Math.max(1, Math.floor(Math.min(this.piecesMax, (bytesPerMs * runMs) / this.pieceSizeBytes)));

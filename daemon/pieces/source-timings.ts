@@ -6,7 +6,7 @@ import type { Source } from './source.ts';
 import type { NeighbourId } from './types.ts';
 
 /** After this long without a block of a piece, a second source may join. */
-const ENDGAME_PATIENCE_MS = 250;
+const ENDGAME_STALL_MS = 250;
 /** A path on which a piece takes this long counts as slow. */
 const SLOW_PIECE_MS = 1000;
 /** The estimate before any content has arrived, since the path may be slow. */
@@ -40,8 +40,8 @@ export class SourceTimings {
    * arrived.
    */
   isSlow(source: Source): boolean {
-    const isOwing = source.accepted.size > 0 && (this.hasContent || source.isHeard);
-    return isOwing && this.expectedMs(source) >= SLOW_PIECE_MS;
+    const hasOutstanding = source.accepted.size > 0 && (this.hasContent || source.hasResponded);
+    return hasOutstanding && this.expectedMs(source) >= SLOW_PIECE_MS;
   }
 
   /**
@@ -55,10 +55,10 @@ export class SourceTimings {
   }
 
   /** Returns how long the fastest of these sources may take for the next block before the piece counts as stalled. */
-  patienceMs(sources: Iterable<NeighbourId>): number {
+  stallTimeoutMs(sources: Iterable<NeighbourId>): number {
     const bytes = Math.min(BLOCK_SIZE, this.geometry.pieceSizeBytes);
     let blockMs = Number.POSITIVE_INFINITY;
     for (const id of sources) blockMs = Math.min(blockMs, this.expectedMs(this.sources.get(id)!, bytes));
-    return Math.max(ENDGAME_PATIENCE_MS, 2 * blockMs);
+    return Math.max(ENDGAME_STALL_MS, 2 * blockMs);
   }
 }

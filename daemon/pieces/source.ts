@@ -2,7 +2,7 @@
  * Tracks one source's outstanding pieces and speed for the receiver. A slow source is tolerated, a silent or stalled
  * one loses its pieces, and a flooding one is banned.
  */
-import type { Core } from './core.ts';
+import type { TransferContext } from './core.ts';
 import type { Neighbour } from './neighbour-table.ts';
 
 /** After this long without a byte, keepalives included, the source counts as dead. */
@@ -12,12 +12,12 @@ const IDLING_MS = 10_000;
 /** After this long without content a source gets a strike, even as the only source. It may be stalling on purpose. */
 const FAILED_MS = 30_000;
 /** The limit on a source's outstanding pieces before its speed is known. */
-const OWED_START = 32;
-const OWED_MIN = 3;
+const OUTSTANDING_START = 32;
+const OUTSTANDING_MIN = 3;
 /** The highest such limit. No honest window is larger (upload-window.ts, WINDOW_MAX). */
-const OWED_MAX = 512;
+const OUTSTANDING_MAX = 512;
 /** A source's outstanding pieces are limited to what it can send in this time, which bounds the loss if it dies. */
-const OWED_MS = 4000;
+const OUTSTANDING_MS = 4000;
 /** The speed is the average over the last one or two of these. */
 const RATE_SPAN_MS = 1000;
 /** The limit on deferred offers of one source. An honest source has at most its window. */
@@ -25,7 +25,7 @@ const DEFERRED_MAX = 1024;
 /** After the nth strike in a row nothing is accepted for 250 · 2ⁿ ms, up to 16 s; then one piece, until it sends. */
 const BACKOFF_MS = 250;
 const STRIKES_MAX = 6;
-const OWED_AFTER_STRIKE = 1;
+const OUTSTANDING_AFTER_STRIKE = 1;
 
 export class Source {
   readonly neighbour: Neighbour;
@@ -98,13 +98,13 @@ export class Source {
   }
 
   /** Resets its timeouts, because this side was not reading. */
-  excuse(nowMs: number): void {
+  resetTimeouts(nowMs: number): void {
     this.byteAtMs = nowMs;
     this.contentAtMs = nowMs;
   }
 
   /** Whether any byte has arrived since its oldest outstanding piece was accepted. */
-  get isHeard(): boolean {
+  get hasResponded(): boolean {
     const [firstAtMs] = this.accepted.values();
     return firstAtMs !== undefined && this.byteAtMs > firstAtMs;
   }
@@ -135,12 +135,12 @@ export class Source {
    * Reports whether an offer must be deferred: the source has enough outstanding pieces, or is backing off after a
    * strike.
    */
-  mustDefer(core: Core): boolean {
+  mustDefer(core: TransferContext): boolean {
     if (core.nowMs < this.acceptFromMs) return true;
-    if (this.strikes > 0) return this.accepted.size >= OWED_AFTER_STRIKE;
-    if (this.bytesPerMs === null) return this.accepted.size >= OWED_START;
-    const fair = Math.ceil((this.bytesPerMs * OWED_MS) / core.geometry.pieceSizeBytes);
-    return this.accepted.size >= Math.min(OWED_MAX, Math.max(OWED_MIN, fair));
+    if (this.strikes > 0) return this.accepted.size >= OUTSTANDING_AFTER_STRIKE;
+    if (this.bytesPerMs === null) return this.accepted.size >= OUTSTANDING_START;
+    const fair = Math.ceil((this.bytesPerMs * OUTSTANDING_MS) / core.geometry.pieceSizeBytes);
+    return this.accepted.size >= Math.min(OUTSTANDING_MAX, Math.max(OUTSTANDING_MIN, fair));
   }
 
   get isFlooding(): boolean {

@@ -6,7 +6,7 @@
  * actions, so a simulated swarm replays by its seed.
  */
 import { Bitfield } from './bitfield.ts';
-import { Core } from './core.ts';
+import { TransferContext } from './core.ts';
 import { Downloader } from './downloader.ts';
 import { makeGeometry, pieceIndex, pieceLength } from './geometry.ts';
 import type { BitfieldMessage, PieceMessage } from './messages.ts';
@@ -14,7 +14,7 @@ import { type Neighbour, NeighbourTable } from './neighbour-table.ts';
 import type {
   BanReason,
   BlockClaim,
-  LinkRole,
+  ConnectionRole,
   NeighbourId,
   TransferAction,
   TransferEvent,
@@ -23,7 +23,7 @@ import type {
   TransferStats,
 } from './types.ts';
 import { Uploader } from './uploader.ts';
-import { UserFiles, UserShares } from './user-shares.ts';
+import { UserFileCounts, UserShares } from './user-shares.ts';
 
 const ORPHANS_MAX_DEFAULT = 8;
 /** The tick intervals. The policy's timeouts are hundreds of milliseconds during a transfer, and seconds otherwise. */
@@ -34,13 +34,13 @@ const TICK_IDLE_MS = 500;
 type EventOf<T extends TransferEvent['type']> = Extract<TransferEvent, { type: T }>;
 
 export class Transfer implements TransferPolicy {
-  private readonly core: Core;
+  private readonly core: TransferContext;
   private readonly table: NeighbourTable;
   private readonly uploader: Uploader;
   private readonly downloader: Downloader;
   private readonly banned = new Map<NeighbourId, BanReason>();
   private tickedAtMs = Number.NEGATIVE_INFINITY;
-  private saidComplete: boolean;
+  private hasReportedComplete: boolean;
   private bytesVerified = 0;
 
   /** Throws RangeError if the sizes or the bitfield's length are impossible. */
@@ -50,10 +50,10 @@ export class Transfer implements TransferPolicy {
     const mine = options.have ? Bitfield.fromBytes(options.have, pieceCount) : new Bitfield(pieceCount);
     if (!mine) throw new RangeError(`a bitfield of ${options.have?.length} bytes does not fit ${pieceCount} pieces`);
     this.table = new NeighbourTable(mine);
-    this.core = new Core(geometry, this.table, options.random);
-    this.uploader = new Uploader(this.core, new UserShares(options.userFiles ?? new UserFiles()));
+    this.core = new TransferContext(geometry, this.table, options.random);
+    this.uploader = new Uploader(this.core, new UserShares(options.userFiles ?? new UserFileCounts()));
     this.downloader = new Downloader(this.core, options.orphansMax ?? ORPHANS_MAX_DEFAULT, options.firstPieces ?? 0);
-    this.saidComplete = mine.complete;
+    this.hasReportedComplete = mine.complete;
     for (const piece of mine.pieces()) this.bytesVerified += pieceLength(geometry, pieceIndex(geometry, piece)!);
   }
 
@@ -62,10 +62,10 @@ export class Transfer implements TransferPolicy {
     this.take(event);
     const isTickDue = nowMs >= this.tickedAtMs + this.busyTickMs;
     if (isTickDue) this.tick();
-    if (this.core.condemned.size > 0) this.dropCondemned();
+    if (this.core.pendingBans.size > 0) this.applyBans();
     if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
     this.core.notifier.flushIfDue();
-    if (event.type === 'verified') this.sayIfComplete();
+    if (event.type === 'verified') this.reportIfComplete();
     return this.core.takeActions();
   }
 
@@ -79,12 +79,12 @@ export class Transfer implements TransferPolicy {
   }
 
   /** Reports whether pieces are in flight that may each take seconds. */
-  isSlow(neighbour: NeighbourId, role: LinkRole): boolean {
+  isSlow(neighbour: NeighbourId, role: ConnectionRole): boolean {
     return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploader.isSlow(neighbour);
   }
 
   wakeAtMs(): number {
-    const isBusy = this.downloader.isReceiving || this.core.holdback.isAny || this.uploader.isSending;
+    const isBusy = this.downloader.isReceiving || this.core.holdback.isActive || this.uploader.isSending;
     const tickAtMs = this.tickedAtMs + (isBusy ? this.busyTickMs : TICK_IDLE_MS);
     return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.notifier.dueAtMs());
   }
@@ -121,9 +121,9 @@ export class Transfer implements TransferPolicy {
   private take(event: TransferEvent): void {
     switch (event.type) {
       case 'link-up':
-        return this.linkUp(event);
+        return this.onPeerConnected(event);
       case 'link-down':
-        return this.linkDown(event.neighbour, event.role);
+        return this.onPeerDisconnected(event.neighbour, event.role);
       case 'message':
         return this.onMessage(event);
       case 'block':
@@ -171,7 +171,7 @@ export class Transfer implements TransferPolicy {
     if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
     const { type } = event.message;
     const isAboutOthers = type === 'have' || type === 'getting' || type === 'offer' || type === 'alive';
-    return !isAboutOthers || !(this.core.holdback.isAny || this.uploader.isSending);
+    return !isAboutOthers || !(this.core.holdback.isActive || this.uploader.isSending);
   }
 
   private tick(): void {
@@ -179,38 +179,38 @@ export class Transfer implements TransferPolicy {
     // The uploader goes first, so that pieces in its window do not expire after a long pause.
     this.uploader.tick();
     this.table.expireGetting(this.core.nowMs);
-    this.core.holdback.wake(this.core.nowMs);
+    this.core.holdback.releaseDue(this.core.nowMs);
     this.downloader.tick();
   }
 
   private onUtilisation(utilisation: number): void {
     if (!this.core.cpu.note(utilisation)) return;
-    for (const { id, download } of this.table.neighbours.values()) if (download) this.tellLoad(id);
+    for (const { id, download } of this.table.neighbours.values()) if (download) this.sendLoad(id);
   }
 
-  private tellLoad(id: NeighbourId): void {
+  private sendLoad(id: NeighbourId): void {
     this.core.send(id, 'download', { type: 'load', isCpuBound: this.core.cpu.isBound });
   }
 
-  private linkUp({ neighbour: id, role, userId, rttMs, takesRuns = false }: EventOf<'link-up'>): void {
+  private onPeerConnected({ neighbour: id, role, userId, rttMs, takesRuns = false }: EventOf<'link-up'>): void {
     const reason = this.banned.get(id);
     if (reason) return this.core.act({ type: 'ban', neighbour: id, reason });
-    if (this.table.neighbours.get(id)?.[role]) this.linkDown(id, role);
-    const neighbour = this.table.linkUp(id, role, { userId, rttMs });
-    if (role === 'upload') this.uploader.linkUp(neighbour, takesRuns);
-    else this.downloader.linkUp(neighbour);
+    if (this.table.neighbours.get(id)?.[role]) this.onPeerDisconnected(id, role);
+    const neighbour = this.table.onPeerConnected(id, role, { userId, rttMs });
+    if (role === 'upload') this.uploader.onPeerConnected(neighbour, takesRuns);
+    else this.downloader.onPeerConnected(neighbour);
     this.core.send(id, role, { type: 'bitfield', bytes: this.bitfieldBytes() });
     const getting = this.downloader.gettingPieces();
     if (getting.length > 0) this.core.send(id, role, { type: 'getting', pieces: getting });
-    if (role === 'download' && this.core.cpu.isBound) this.tellLoad(id);
+    if (role === 'download' && this.core.cpu.isBound) this.sendLoad(id);
   }
 
-  private linkDown(id: NeighbourId, role: 'download' | 'upload'): void {
+  private onPeerDisconnected(id: NeighbourId, role: 'download' | 'upload'): void {
     const neighbour = this.table.neighbours.get(id);
     if (!neighbour?.[role]) return;
-    if (role === 'upload') this.uploader.linkDown(id);
-    else this.downloader.linkDown(id);
-    this.table.linkDown(neighbour, role);
+    if (role === 'upload') this.uploader.onPeerDisconnected(id);
+    else this.downloader.onPeerDisconnected(id);
+    this.table.onPeerDisconnected(neighbour, role);
   }
 
   private onMessage({ neighbour: id, role, message }: EventOf<'message'>): void {
@@ -238,11 +238,11 @@ export class Transfer implements TransferPolicy {
         return role === 'upload';
       default:
         if (!this.exists(message.piece) || !this.exists(message.piece + countOf(message) - 1)) return false;
-        return role === 'upload' ? this.onReceiverSays(neighbour, message) : this.onUploaderSays(neighbour, message);
+        return role === 'upload' ? this.onReceiverMessage(neighbour, message) : this.onUploaderMessage(neighbour, message);
     }
   }
 
-  private onReceiverSays({ id }: Neighbour, message: PieceMessage): boolean {
+  private onReceiverMessage({ id }: Neighbour, message: PieceMessage): boolean {
     switch (message.type) {
       case 'accept':
         for (let i = 0; i < countOf(message); i++)
@@ -261,7 +261,7 @@ export class Transfer implements TransferPolicy {
     }
   }
 
-  private onUploaderSays(neighbour: Neighbour, message: PieceMessage): boolean {
+  private onUploaderMessage(neighbour: Neighbour, message: PieceMessage): boolean {
     switch (message.type) {
       case 'offer':
         for (let piece = message.piece; piece < message.piece + countOf(message); piece++)
@@ -310,19 +310,19 @@ export class Transfer implements TransferPolicy {
     return pieceIndex(this.core.geometry, piece) !== null;
   }
 
-  private dropCondemned(): void {
-    for (const [{ id }, reason] of this.core.condemned) {
+  private applyBans(): void {
+    for (const [{ id }, reason] of this.core.pendingBans) {
       this.banned.set(id, reason);
-      this.linkDown(id, 'download');
-      this.linkDown(id, 'upload');
+      this.onPeerDisconnected(id, 'download');
+      this.onPeerDisconnected(id, 'upload');
       this.core.act({ type: 'ban', neighbour: id, reason });
     }
-    this.core.condemned.clear();
+    this.core.pendingBans.clear();
   }
 
-  private sayIfComplete(): void {
-    if (this.complete && !this.saidComplete) {
-      this.saidComplete = true;
+  private reportIfComplete(): void {
+    if (this.complete && !this.hasReportedComplete) {
+      this.hasReportedComplete = true;
       this.core.act({ type: 'complete' });
     }
   }

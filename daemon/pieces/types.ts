@@ -8,7 +8,7 @@
  * for downloading and for serving alike. `nowMs` is any monotonic clock in milliseconds and never runs backwards.
  */
 import type { BlockRange, PieceMessage } from './messages.ts';
-import type { UserFiles } from './user-shares.ts';
+import type { UserFileCounts } from './user-shares.ts';
 
 /** A remote daemon, numbered by the shell. A daemon that restarted is a new neighbour: a new number. */
 export type NeighbourId = number;
@@ -17,7 +17,7 @@ export type NeighbourId = number;
  * The direction of data on a connection: `download` if this node dialled and receives, `upload` if it was dialled and
  * sends. There is at most one connection per neighbour and role; the old one goes down before its replacement comes up.
  */
-export type LinkRole = 'download' | 'upload';
+export type ConnectionRole = 'download' | 'upload';
 
 export interface TransferOptions {
   /** File size in bytes, and the piece size of its manifest. */
@@ -28,7 +28,7 @@ export interface TransferOptions {
   /** Uniform in [0, 1), seeded by the caller. */
   readonly random: () => number;
   /** Counts the files that each user is downloading from this node. By default only this file counts. */
-  readonly userFiles?: UserFiles;
+  readonly userFiles?: UserFileCounts;
   /** Partly received pieces that may wait in memory for another source; beyond that the oldest is discarded. Default 8. */
   readonly orphansMax?: number;
   /** This many leading pieces, a directory's tree document, are fetched before all others. Default 0. */
@@ -50,18 +50,18 @@ export type TransferEvent =
   | {
       readonly type: 'link-up';
       readonly neighbour: NeighbourId;
-      readonly role: LinkRole;
+      readonly role: ConnectionRole;
       readonly userId: string;
       /** null: not measured yet. */
       readonly rttMs: number | null;
       /** On an upload connection: the receiver understands runs. Default: false. */
       readonly takesRuns?: boolean;
     }
-  | { readonly type: 'link-down'; readonly neighbour: NeighbourId; readonly role: LinkRole }
+  | { readonly type: 'link-down'; readonly neighbour: NeighbourId; readonly role: ConnectionRole }
   | {
       readonly type: 'message';
       readonly neighbour: NeighbourId;
-      readonly role: LinkRole;
+      readonly role: ConnectionRole;
       readonly message: PieceMessage;
     }
   /**
@@ -115,7 +115,7 @@ export type TransferAction =
   | {
       readonly type: 'send';
       readonly neighbour: NeighbourId;
-      readonly role: LinkRole;
+      readonly role: ConnectionRole;
       readonly message: PieceMessage;
     }
   /**

@@ -2,22 +2,22 @@
  * Chooses which piece is sent next: rule 3 in README.md. One upload runs at a time, in order of acceptance. A full
  * socket does not block the queue, nor does a user whose other transfers leave it only part of its rate here.
  */
-import type { Core } from './core.ts';
+import type { TransferContext } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
-import { isWhole } from './messages.ts';
+import { acceptsWholePiece } from './messages.ts';
 import type { Receiver, Slot, SlotState, UploadWindow } from './upload-window.ts';
 
 export class UploadQueue {
   /** When the pacer releases the next piece; Infinity if it holds none back. */
   dueAtMs = Number.POSITIVE_INFINITY;
-  private readonly core: Core;
+  private readonly core: TransferContext;
   private readonly window: UploadWindow;
   /** Invariant: the slots in state `queued`, in order of acceptance. */
   private readonly queued = new Set<Slot>();
   /** Invariant: the slots in state `running`. */
   private readonly running = new Set<Slot>();
 
-  constructor(core: Core, window: UploadWindow) {
+  constructor(core: TransferContext, window: UploadWindow) {
     this.core = core;
     this.window = window;
   }
@@ -64,7 +64,7 @@ export class UploadQueue {
     const { receiver, piece, reverse } = slot;
     const ranges =
       slot.ranges.length > 0 ? slot.ranges : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
-    const isRun = receiver.runPieces !== null && isWhole(slot);
+    const isRun = receiver.runPieces !== null && acceptsWholePiece(slot);
     const slots = isRun ? this.runFrom(slot) : [slot];
     for (const one of slots) {
       this.queued.delete(one);
@@ -82,7 +82,7 @@ export class UploadQueue {
     const run = [first];
     while (run.length < runPieces!) {
       const next = slots.get(first.piece + run.length);
-      if (next?.state !== first.state || !isWhole(next) || (next.state === 'offered' && !next.isSole)) break;
+      if (next?.state !== first.state || !acceptsWholePiece(next) || (next.state === 'offered' && !next.isSole)) break;
       run.push(next);
     }
     return run;
@@ -90,7 +90,7 @@ export class UploadQueue {
 
   private get isLineFree(): boolean {
     for (const { receiver } of this.running)
-      if (receiver.blockedAtMs === null && !this.window.takesOthers(receiver)) return false;
+      if (receiver.blockedAtMs === null && !this.window.fetchesOtherFiles(receiver)) return false;
     return true;
   }
 

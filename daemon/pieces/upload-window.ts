@@ -7,8 +7,8 @@
  * instead of 1.24 to 1.89 times. On a fast path, the window counts runs instead of pieces.
  */
 import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
-import type { Core } from './core.ts';
-import { LinkSpeed } from './link-speed.ts';
+import type { TransferContext } from './core.ts';
+import { UplinkSpeed } from './link-speed.ts';
 import type { BlockRange } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
@@ -54,7 +54,7 @@ const CAUTIOUS_MS = 1_000;
 /** A receiver that lacks at most this many pieces is near the end. */
 const LAST_PIECES = 6;
 /** A receiver is unresponsive if a piece is in flight for longer than this, and for four times the usual time. */
-const DEAF_MS = 10_000;
+const UNRESPONSIVE_MS = 10_000;
 /** A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others. */
 const CLOGGED_MS = 500;
 /** Pacing is suspended for this long after a receiver joins late, so that its capacity can show. */
@@ -121,7 +121,7 @@ export class UploadWindow {
   bytesPerS = 0;
   /** The upload limit. */
   bytesPerSMax = Number.POSITIVE_INFINITY;
-  readonly line: LinkSpeed;
+  readonly uplink: UplinkSpeed;
   /** True for a small file until its first piece is acknowledged. */
   isCautious: boolean;
   /**
@@ -136,13 +136,13 @@ export class UploadWindow {
   private pacedFromMs = 0;
   /** The last result of `size`. */
   private pieces = WINDOW_BASE;
-  private readonly core: Core;
+  private readonly core: TransferContext;
   private readonly shares: UserShares;
 
-  constructor(core: Core, shares: UserShares) {
+  constructor(core: TransferContext, shares: UserShares) {
     this.core = core;
     this.shares = shares;
-    this.line = new LinkSpeed(core);
+    this.uplink = new UplinkSpeed(core);
     this.isCautious = core.geometry.sizeBytes <= SMALL_BYTES;
   }
 
@@ -150,7 +150,7 @@ export class UploadWindow {
     const { geometry } = this.core;
     // The pace may be that of slow receivers, and not of the uplink.
     this.pacer = null;
-    if (this.line.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
+    if (this.uplink.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
     this.shares.join(neighbour.userId);
     this.receivers.set(neighbour.id, {
       neighbour,
@@ -200,11 +200,11 @@ export class UploadWindow {
   }
 
   /** Updates the pacer after a receiver accepted or declined an offer. */
-  noteAnswer({ receiver: { neighbour }, openedAtMs }: Slot): void {
+  noteResponse({ receiver: { neighbour }, openedAtMs }: Slot): void {
     const { nowMs } = this.core;
     const isPaced = isFar(neighbour) && this.receivers.size > 1 && nowMs >= this.pacedFromMs && !this.areAllCpuBound;
     this.pacer = isPaced ? (this.pacer ?? new Pacer()) : null;
-    this.pacer?.noteAnswer(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
+    this.pacer?.noteResponse(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
   }
 
   /**
@@ -223,7 +223,7 @@ export class UploadWindow {
     const isCpuBound = receiver.isCpuBound || this.core.cpu.isBound;
     // The pacer releases single pieces.
     receiver.runPieces = runLength && !this.pacer ? runLength.pieces(this.bytesPerSMax, isCpuBound) : null;
-    this.line.noteArrival(openedAtMs);
+    this.uplink.noteArrival(openedAtMs);
     this.pacer?.noteArrival({ sentAtMs: sinceMs, nowMs: this.core.nowMs });
     this.isCautious = false;
     receiver.fromHere.add(piece);
@@ -235,15 +235,15 @@ export class UploadWindow {
   }
 
   /** The number of offers that may be made now. */
-  get room(): number {
+  get freeSlots(): number {
     if (this.receivers.size === 0) return 0;
-    const room = this.size() - this.outstandingCount;
-    return room > 0 ? room : this.isSomebodyLeftOut ? 1 : 0;
+    const freeSlots = this.size() - this.outstandingCount;
+    return freeSlots > 0 ? freeSlots : this.isSomebodyLeftOut ? 1 : 0;
   }
 
   /** Reports whether a current or recently departed neighbour has the piece or is getting it. */
   isElsewhere(piece: number): boolean {
-    return this.core.table.rarityOf(piece) > 0 || this.core.nowMs - this.leftWholeAtMs < this.patienceMs;
+    return this.core.table.rarityOf(piece) > 0 || this.core.nowMs - this.leftWholeAtMs < this.timeoutMs;
   }
 
   /**
@@ -253,8 +253,8 @@ export class UploadWindow {
    */
   isRepeatEarly({ neighbour }: Receiver): boolean {
     const { nowMs } = this.core;
-    const isHopeless = nowMs - Math.min(this.passedOnAtMs, this.line.arrivedAtMs) >= this.patienceMs;
-    return this.line.isSlow && !isHopeless && (neighbour.getting.size > 0 || this.isPassedOn || this.isUnderWay);
+    const isHopeless = nowMs - Math.min(this.passedOnAtMs, this.uplink.arrivedAtMs) >= this.timeoutMs;
+    return this.uplink.isSlow && !isHopeless && (neighbour.getting.size > 0 || this.isPassedOn || this.isUnderWay);
   }
 
   /**
@@ -262,7 +262,7 @@ export class UploadWindow {
    * that waited for them would waste its uplink.
    */
   get isPassedOn(): boolean {
-    return this.line.isSlow && this.core.nowMs - this.passedOnAtMs < 2 * this.line.pieceMs && this.isNearEnd;
+    return this.uplink.isSlow && this.core.nowMs - this.passedOnAtMs < 2 * this.uplink.pieceMs && this.isNearEnd;
   }
 
   private get isNearEnd(): boolean {
@@ -274,12 +274,12 @@ export class UploadWindow {
 
   private get isUnderWay(): boolean {
     for (const { slots } of this.receivers.values())
-      for (const { openedAtMs } of slots.values()) if (this.core.nowMs - openedAtMs < this.patienceMs) return true;
+      for (const { openedAtMs } of slots.values()) if (this.core.nowMs - openedAtMs < this.timeoutMs) return true;
     return false;
   }
 
-  private get patienceMs(): number {
-    return Math.max(DEAF_MS, 4 * this.line.pieceMs);
+  private get timeoutMs(): number {
+    return Math.max(UNRESPONSIVE_MS, 4 * this.uplink.pieceMs);
   }
 
   /**
@@ -288,14 +288,14 @@ export class UploadWindow {
    */
   isOnlySource({ neighbour }: Receiver, piece: number): boolean {
     const { table } = this.core;
-    if (!table.mine.complete || !isFar(neighbour) || this.line.isSlow || this.line.pieceMs === 0) return false;
+    if (!table.mine.complete || !isFar(neighbour) || this.uplink.isSlow || this.uplink.pieceMs === 0) return false;
     let count = 0;
     for (const { slots } of this.receivers.values()) if (slots.has(piece)) count++;
     return count === table.rarityOf(piece);
   }
 
-  takesOthers({ neighbour }: Receiver): boolean {
-    return this.shares.takesOthers(neighbour.userId);
+  fetchesOtherFiles({ neighbour }: Receiver): boolean {
+    return this.shares.fetchesOtherFiles(neighbour.userId);
   }
 
   /** The slots that count against the window: those of receivers that keep up. */
@@ -318,7 +318,7 @@ export class UploadWindow {
     const isFree = (receiver: Receiver) =>
       loadOf(receiver) < shareMax && receiver.neighbour.cameComplete !== null && !this.isStuck(receiver);
     const { pieceSizeBytes } = this.core.geometry;
-    return this.shares.fair(takers.filter(isFree), (receiver) => receiver.neighbour.userId, pieceSizeBytes);
+    return this.shares.filterFair(takers.filter(isFree), (receiver) => receiver.neighbour.userId, pieceSizeBytes);
   }
 
   /**
@@ -344,9 +344,9 @@ export class UploadWindow {
     const { pieceSizeBytes, pieceCount } = this.core.geometry;
     const piecesAt = (bytesPerS: number) => (waitMs * bytesPerS) / 1000 / pieceSizeBytes / run;
     const loneBase = run > 1 ? WINDOW_LONE_RUNS : WINDOW_LONE;
-    const base = isLone ? loneBase : this.line.isSlow ? WINDOW_SLOW : WINDOW_BASE;
+    const base = isLone ? loneBase : this.uplink.isSlow ? WINDOW_SLOW : WINDOW_BASE;
     const known = base + Math.ceil(piecesAt(this.bytesPerS));
-    const isFast = !this.line.isSlow && rttMs >= FAR_RTT_MS;
+    const isFast = !this.uplink.isSlow && rttMs >= FAR_RTT_MS;
     const expected = isFast ? Math.min(base + piecesAt(BYTES_PER_S_EXPECTED), pieceCount * EXPECTED_PART) : 0;
     this.pieces = this.isCautious
       ? Math.max(WINDOW_SLOW, this.receivers.size)
@@ -357,7 +357,7 @@ export class UploadWindow {
   /** Whether slow receivers fill the window while another has nothing in flight. The bottleneck may then be theirs. */
   private get isSomebodyLeftOut(): boolean {
     for (const { slots, blockedAtMs, neighbour } of this.busy)
-      if ((blockedAtMs === null || this.isCautious) && !this.isLate(slots, this.answerMs(neighbour))) return false;
+      if ((blockedAtMs === null || this.isCautious) && !this.isLate(slots, this.ackTimeoutMs(neighbour))) return false;
     for (const { slots, neighbour } of this.receivers.values())
       if (slots.size === 0 && !neighbour.have.complete && neighbour.cameComplete !== null) return true;
     return false;
@@ -366,29 +366,29 @@ export class UploadWindow {
   /** Reports whether the receiver is slow to read what it was sent. */
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
     if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
-    const mayBeSlow = this.line.isSlow || this.isCautious;
+    const mayBeSlow = this.uplink.isSlow || this.isCautious;
     // On a slow uplink every socket is full, and a distant receiver's socket takes nothing between two
     // acknowledgements.
     const fullMs = blockedAtMs === null || mayBeSlow ? -1 : this.core.nowMs - blockedAtMs;
     if (fullMs >= (isFar(neighbour) ? 2 * neighbour.rttMs : 0)) return true;
-    const waitsForOthers = (isFar(neighbour) || this.line.isSlow) && !this.isCautious;
-    return this.isLate(slots, this.answerMs(neighbour) + (waitsForOthers ? this.lineMs : 0));
+    const waitsForOthers = (isFar(neighbour) || this.uplink.isSlow) && !this.isCautious;
+    return this.isLate(slots, this.ackTimeoutMs(neighbour) + (waitsForOthers ? this.queueingMs : 0));
   }
 
   /** Returns how long a sent piece may take to be acknowledged. */
-  private answerMs({ rttMs }: Neighbour): number {
+  private ackTimeoutMs({ rttMs }: Neighbour): number {
     return CLOGGED_MS + 2 * rttMs + (this.isCautious ? CAUTIOUS_MS : 0);
   }
 
-  private isLate(slots: Receiver['slots'], patienceMs: number): boolean {
+  private isLate(slots: Receiver['slots'], timeoutMs: number): boolean {
     for (const { state, sinceMs } of slots.values())
-      if ((state === 'sent' || state === 'offered') && this.core.nowMs - sinceMs > patienceMs) return true;
+      if ((state === 'sent' || state === 'offered') && this.core.nowMs - sinceMs > timeoutMs) return true;
     return false;
   }
 
   /** How long a piece may wait behind earlier pieces on a slow or high-latency path, with a margin. */
-  private get lineMs(): number {
-    return this.line.pieceMs === 0 ? FIRST_ARRIVAL_MS : 2 * this.pieces * this.line.pieceMs;
+  private get queueingMs(): number {
+    return this.uplink.pieceMs === 0 ? FIRST_ARRIVAL_MS : 2 * this.pieces * this.uplink.pieceMs;
   }
 
   /** Reports whether a receiver gets no further offers because it is clogged. A lone receiver still gets them. */

@@ -6,9 +6,9 @@
  *        └───────────────blind──────────▲                              any state: decline, cancel, disconnect ──▶
  *        (free)
  */
-import type { Core } from './core.ts';
+import type { TransferContext } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
-import { GivenFresh } from './given-fresh.ts';
+import { FreshPieceLedger } from './given-fresh.ts';
 import type { AcceptMessage, BlockRange } from './messages.ts';
 import { GETTING_LIFETIME_MS, type Neighbour } from './neighbour-table.ts';
 import { pickEndgameOffer, pickOffer, runAround } from './offer-picker.ts';
@@ -30,20 +30,20 @@ const RIVAL_MS = 2_000;
 export class Uploader {
   offersSent = 0;
   offersDeclined = 0;
-  private readonly core: Core;
+  private readonly core: TransferContext;
   private readonly window: UploadWindow;
   private readonly queue: UploadQueue;
-  private readonly givenFresh: GivenFresh;
+  private readonly givenFresh: FreshPieceLedger;
   /** The next fresh piece in file order. */
   private freshNext = 0;
   /** When a receiver last got a fresh piece elsewhere. That reveals another seeder, since seeders do not connect. */
   private rivalAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(core: Core, userShares: UserShares) {
+  constructor(core: TransferContext, userShares: UserShares) {
     this.core = core;
     this.window = new UploadWindow(core, userShares);
     this.queue = new UploadQueue(core, this.window);
-    this.givenFresh = new GivenFresh(this.window.receivers);
+    this.givenFresh = new FreshPieceLedger(this.window.receivers);
   }
 
   /** When a paced piece is due to be sent; Infinity if there is none. */
@@ -57,15 +57,15 @@ export class Uploader {
 
   isSlow(id: NeighbourId): boolean {
     const receiver = this.window.receivers.get(id);
-    return receiver !== undefined && receiver.slots.size > 0 && (this.window.line.isSlow || this.window.isCautious);
+    return receiver !== undefined && receiver.slots.size > 0 && (this.window.uplink.isSlow || this.window.isCautious);
   }
 
-  linkUp(neighbour: Neighbour, takesRuns: boolean): void {
+  onPeerConnected(neighbour: Neighbour, takesRuns: boolean): void {
     this.window.join(neighbour, takesRuns);
     this.givenFresh.join(neighbour);
   }
 
-  linkDown(id: NeighbourId): void {
+  onPeerDisconnected(id: NeighbourId): void {
     const receiver = this.window.receivers.get(id);
     if (!receiver) return;
     for (const slot of [...receiver.slots.values()]) this.free(slot);
@@ -96,7 +96,7 @@ export class Uploader {
     const piece = pieceIndex(this.core.geometry, accept.piece);
     if (piece === null || !areRangesValid(ranges, blockCount(this.core.geometry, piece))) return false;
     const offered = receiver.slots.get(accept.offered);
-    if (offered) this.window.noteAnswer(offered);
+    if (offered) this.window.noteResponse(offered);
     // The receiver chose another piece. An offer of that piece may have crossed this accept, and the receiver then
     // ignores that offer.
     if (offered && piece !== accept.offered) {
@@ -120,7 +120,7 @@ export class Uploader {
     const slot = this.window.receivers.get(id)!.slots.get(piece);
     if (!slot) return;
     this.offersDeclined++;
-    this.window.noteAnswer(slot);
+    this.window.noteResponse(slot);
     this.refuse(slot);
   }
 
@@ -187,9 +187,9 @@ export class Uploader {
 
   private fillWindow(): void {
     // While pieces are held back, there will soon be more to offer, so the endgame does not start.
-    const isCalm = this.core.holdback.isAny;
+    const isCalm = this.core.holdback.isActive;
     if (isCalm && this.core.table.offerable.count === 0) return;
-    let { room } = this.window;
+    let { freeSlots: room } = this.window;
     const isComplete = this.core.table.mine.complete;
     while (room > 0 && this.core.table.offerable.count > 0) {
       const offer = pickOffer(this.core, this.window.eligible(), this.freshFrom());

@@ -10,7 +10,7 @@ const LEAD_MAX = 4;
 const DEBT_MAX = 16;
 
 /** How many files each user takes from this node now. */
-export class UserFiles {
+export class UserFileCounts {
   private readonly counts = new Map<string, number>();
 
   /** Returns the number of files that the user is fetching. */
@@ -26,7 +26,7 @@ export class UserFiles {
 }
 
 interface Share {
-  links: number;
+  connections: number;
   /**
    * Bytes offered, weighted by the user's number of files, plus an initial offset so that a latecomer gets no credit
    * for the past.
@@ -35,36 +35,36 @@ interface Share {
 }
 
 export class UserShares {
-  private readonly files: UserFiles;
+  private readonly files: UserFileCounts;
   private readonly shares = new Map<string, Share>();
-  private linkCount = 0;
+  private connectionCount = 0;
 
   /** @param files shared by all files that this node serves. */
-  constructor(files: UserFiles) {
+  constructor(files: UserFileCounts) {
     this.files = files;
   }
 
   join(userId: string): void {
-    this.linkCount++;
+    this.connectionCount++;
     const share = this.shares.get(userId);
     if (share) {
-      share.links++;
+      share.connections++;
       return;
     }
-    this.shares.set(userId, { links: 1, served: this.leastServed(this.shares.keys()) });
+    this.shares.set(userId, { connections: 1, served: this.leastServed(this.shares.keys()) });
     this.files.add(userId, 1);
   }
 
   leave(userId: string): void {
     const share = this.shares.get(userId)!;
-    this.linkCount--;
-    if (--share.links > 0) return;
+    this.connectionCount--;
+    if (--share.connections > 0) return;
     this.shares.delete(userId);
     this.files.add(userId, -1);
   }
 
   /** Reports whether the user takes other files from this node now. */
-  takesOthers(userId: string): boolean {
+  fetchesOtherFiles(userId: string): boolean {
     return this.files.of(userId) > 1;
   }
 
@@ -73,7 +73,7 @@ export class UserShares {
   }
 
   /** Returns the candidates whose user is at most LEAD_MAX pieces ahead of the least served user among them. */
-  fair<T>(candidates: readonly T[], userOf: (candidate: T) => string, pieceBytes: number): T[] {
+  filterFair<T>(candidates: readonly T[], userOf: (candidate: T) => string, pieceBytes: number): T[] {
     if (candidates.length === 0 || this.isBalanced()) return [...candidates];
     const userIds = new Set(candidates.map(userOf));
     const most = Math.max(...[...userIds].map((userId) => this.shares.get(userId)!.served));
@@ -86,8 +86,8 @@ export class UserShares {
   }
 
   private isBalanced(): boolean {
-    if (this.linkCount > this.shares.size) return false;
-    for (const userId of this.shares.keys()) if (this.takesOthers(userId)) return false;
+    if (this.connectionCount > this.shares.size) return false;
+    for (const userId of this.shares.keys()) if (this.fetchesOtherFiles(userId)) return false;
     return true;
   }
 

@@ -5,7 +5,7 @@ import { isMtError, nullOn } from '../../codec/errors.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { TrackerClient } from '../network/trackers/client.ts';
-import type { SettingsStore, StoredSession } from '../storage/database/settings-store.ts';
+import type { SettingsTable, StoredSession } from '../storage/database/settings-store.ts';
 
 export function computerName(): string {
   return hostname().slice(0, 64);
@@ -16,7 +16,7 @@ export function computerName(): string {
  * failure, and while the trackers are too old for the release, the next resume tries again.
  */
 export async function announceName(
-  { client, settings }: { readonly client: TrackerClient; readonly settings: SettingsStore },
+  { client, settings }: { readonly client: TrackerClient; readonly settings: SettingsTable },
   { token }: StoredSession,
   signal: AbortSignal,
 ): Promise<void> {

@@ -14,7 +14,7 @@ import type { Shares } from '../transfers/shares/registry.ts';
 
 const BEAT_SOON_MS = 300;
 
-export interface HeartbeatParts {
+export interface HeartbeatDeps {
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly dataPlane: Pick<Downloads, 'partials'>;
@@ -23,14 +23,14 @@ export interface HeartbeatParts {
     readonly main: Address;
     readonly others: readonly Address[];
     /** Reports the source address that a tracker observed. */
-    seenFrom(address: Address): void;
+    setObservedAddress(address: Address): void;
   };
   /** Whether others can dial this daemon. */
   readonly portCheck: { readonly isOpen: boolean | null; refresh(): void };
 }
 
 export class Heartbeats {
-  readonly #parts: HeartbeatParts;
+  readonly #deps: HeartbeatDeps;
   readonly #wait: typeof nextTick;
   /** Aborted to send a heartbeat early. */
   #early = new AbortController();
@@ -40,17 +40,17 @@ export class Heartbeats {
   #hadPieces = false;
 
   /** @param wait waits for the end of an interval. By default, heartbeats share their wake-ups with the other timers. */
-  constructor(parts: HeartbeatParts, wait: typeof nextTick = nextTick) {
-    this.#parts = parts;
+  constructor(deps: HeartbeatDeps, wait: typeof nextTick = nextTick) {
+    this.#deps = deps;
     this.#wait = wait;
   }
 
-  soon(): void {
+  sendSoon(): void {
     this.#early.abort();
   }
 
   /** Waits until the next heartbeat is due, or `signal` aborts. */
-  async due(signal: AbortSignal): Promise<void> {
+  async untilDue(signal: AbortSignal): Promise<void> {
     const either = AbortSignal.any([signal, this.#early.signal]);
     for (let left = this.#pace; left > 0; left--) {
       await this.#wait(HEARTBEAT_MS, either);
@@ -68,7 +68,7 @@ export class Heartbeats {
    * @throws MtError NOT_LOGGED_IN, or the reason why no tracker responded.
    */
   async beat(epoch: number, signal: AbortSignal): Promise<'online' | 'offline' | 'superseded'> {
-    const { client, localAddresses } = this.#parts;
+    const { client, localAddresses } = this.#deps;
     const options = { timeoutMs: this.#pace * HEARTBEAT_MS, signal, isUrgent: false };
     const content = this.#content(epoch);
     this.#pace = 1;
@@ -76,29 +76,29 @@ export class Heartbeats {
     const { online, now, seen, tunnel, superseded, pace = 1 } = await client.read('heartbeat', content, options);
     this.#pace = boundedPace(pace);
     client.setPace(this.#pace);
-    client.clock.heard(now);
-    if (tunnel !== undefined) client.tunnels.onTold(tunnel);
-    if (seen) localAddresses.seenFrom(seen);
+    client.clock.lastSample(now);
+    if (tunnel !== undefined) client.tunnels.onAdvertised(tunnel);
+    if (seen) localAddresses.setObservedAddress(seen);
     return online ? 'online' : superseded ? 'superseded' : 'offline';
   }
 
   #hasPieces(): boolean {
-    const { shares, dataPlane } = this.#parts;
+    const { shares, dataPlane } = this.#deps;
     return dataPlane.partials().length > 0 || shares.shortfalls().length > 0;
   }
 
   #content(epoch: number) {
-    const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
+    const { client, shares, dataPlane, localAddresses, portCheck } = this.#deps;
     const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
     // While the client waits to redial there is no connection, but only trackers that know `reach` report a pace.
-    const tellsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
+    const sendsReach = this.#pace > 1 || (client.connection?.version ?? 0) >= PROTOCOL_SINCE.reach;
     const server = hasOwnTracker(process.env) && { is_server: true as const };
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
       // Omitted when empty, since older trackers do not know the field.
       ...(shortfalls.length > 0 && { shortfalls }),
-      ...(tellsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen, ...server } }),
+      ...(sendsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen, ...server } }),
     };
   }
 }

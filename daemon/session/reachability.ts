@@ -11,7 +11,7 @@ import { PortMapping } from '../network/peer/nat/port-mapping.ts';
 import type { TrackerClient } from '../network/trackers/client.ts';
 import { PortCheck } from '../network/trackers/port-check.ts';
 
-interface ReachabilityParts {
+interface ReachabilityDeps {
   readonly args: { readonly listen: Address | null; readonly announce: Address | null; readonly mapPort: boolean };
   readonly listenPort: ListenPort;
   readonly client: TrackerClient;
@@ -30,7 +30,7 @@ export interface Reachability {
 
 /** Starts tracking addresses, port mapping and port checks. @param closers receives the cleanup functions. */
 export function trackReachability(
-  { args, listenPort, client, log, onChange }: ReachabilityParts,
+  { args, listenPort, client, log, onChange }: ReachabilityDeps,
   closers: (() => unknown)[],
 ): Reachability {
   const { listen, announce } = args;
@@ -62,7 +62,7 @@ export function trackReachability(
       portCheck.refresh();
     },
   });
-  const portCheck: PortCheck = new PortCheck(client, () => localAddresses.outer, onChange);
+  const portCheck: PortCheck = new PortCheck(client, () => localAddresses.external, onChange);
   closers.push(() => localAddresses.close());
   closers.push(() => portCheck.close());
   return { listenPort, localAddresses, portCheck, mapping };

@@ -18,13 +18,13 @@ import { isDiskFull } from '../base/system/disk-error.ts';
 import type { DataPlaneEvents, Downloads } from '../network/flow/ports.ts';
 import type { TrackerClient } from '../network/trackers/client.ts';
 import type { Outbox } from '../network/trackers/outbox.ts';
-import type { SettingsStore, StoredSession } from '../storage/database/settings-store.ts';
+import type { SettingsTable, StoredSession } from '../storage/database/settings-store.ts';
 import type { Sqlite } from '../storage/database/store.ts';
-import type { OwnReads } from '../transfers/reader/own-reads.ts';
-import { type AnnouncerParts, announceShares, forgetRemoved } from '../transfers/shares/announcer.ts';
+import type { DaemonReader } from '../transfers/reader/own-reads.ts';
+import { type AnnouncerDeps, announceShares, forgetRemovedShares } from '../transfers/shares/announcer.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
 import { announceName } from './computer-name.ts';
-import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
+import { type HeartbeatDeps, Heartbeats } from './heartbeats.ts';
 
 const RESUME_RETRY_MS = 500;
 /** The delay after the event stream ends with an unexpected error. */
@@ -45,9 +45,9 @@ interface NewSession {
 }
 type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 
-export interface SessionParts extends HeartbeatParts {
+export interface SessionDeps extends HeartbeatDeps {
   readonly db: Sqlite;
-  readonly settings: SettingsStore;
+  readonly settings: SettingsTable;
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly outbox: Outbox;
@@ -60,13 +60,13 @@ export interface SessionParts extends HeartbeatParts {
     onGap(groupId: string | null): void;
   };
   readonly top?: { onMemberships(): void };
-  readonly reads?: Pick<OwnReads, 'onLogout' | 'onMemberships' | 'onPurged'>;
+  readonly reads?: Pick<DaemonReader, 'onLogout' | 'onMemberships' | 'onPurged'>;
   readonly log: Logger;
-  readonly lostVersions?: AnnouncerParts['lostVersions'];
+  readonly lostVersions?: AnnouncerDeps['lostVersions'];
 }
 
 export class Session {
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDeps;
   readonly #groupEpochs = new Map<string, number>();
   #current: StoredSession | null;
   /** Ends everything that runs for the current session. */
@@ -83,10 +83,10 @@ export class Session {
   /** The other cluster that has refused the stored session; undefined if none has. */
   #refusedBy: string | null | undefined;
 
-  constructor(parts: SessionParts) {
-    this.#parts = parts;
-    this.#heartbeats = new Heartbeats(parts);
-    this.#current = parts.settings.get('session');
+  constructor(deps: SessionDeps) {
+    this.#deps = deps;
+    this.#heartbeats = new Heartbeats(deps);
+    this.#current = deps.settings.get('session');
   }
 
   get userId(): string | null {
@@ -114,9 +114,9 @@ export class Session {
 
   /** Called when a tracker connects. A session or a logout that another cluster refused is tried again. */
   onTracker(): void {
-    const { client, settings, outbox } = this.#parts;
+    const { client, settings, outbox } = this.#deps;
     const clusterId = client.tracker?.clusterId;
-    if (clusterId) this.#note(() => outbox.onCluster(clusterId));
+    if (clusterId) this.#tolerateDiskFull(() => outbox.onCluster(clusterId));
     if (this.#refusedBy === undefined || !clusterId || clusterId === this.#refusedBy) return;
     const session = settings.get('session');
     if (session) this.#enter(session, null);
@@ -133,7 +133,7 @@ export class Session {
   ): Promise<void> {
     const wait = timeoutMs === undefined ? {} : { timeoutMs };
     return this.begin(userId, (address) =>
-      this.#parts.client.command('login', { user_id: userId, password, otp, address }, wait),
+      this.#deps.client.command('login', { user_id: userId, password, otp, address }, wait),
     );
   }
 
@@ -154,7 +154,7 @@ export class Session {
    * @throws MtError NOT_LOGGED_IN; or the reason why the trackers were not notified yet.
    */
   async logout(timeoutMs?: number): Promise<void> {
-    const { db, settings, outbox, log } = this.#parts;
+    const { db, settings, outbox, log } = this.#deps;
     // A session that another cluster refused is still valid in its own cluster.
     const session = this.#current ?? settings.get('session');
     if (!session) throw notLoggedIn();
@@ -179,7 +179,7 @@ export class Session {
 
   /** Reports the daemon as offline to the trackers. The session stays valid. */
   async close(): Promise<void> {
-    const { client, log } = this.#parts;
+    const { client, log } = this.#deps;
     this.#run.abort();
     const epoch = this.#presenceEpoch;
     this.#presenceEpoch = null;
@@ -190,7 +190,7 @@ export class Session {
   }
 
   async #logIn(userId: string, make: (address: Address) => Promise<NewSession>): Promise<void> {
-    const { settings, localAddresses, log } = this.#parts;
+    const { settings, localAddresses, log } = this.#deps;
     if (this.#current && this.#current.userId !== userId) {
       throw new MtError(
         'ALREADY_LOGGED_IN',
@@ -218,11 +218,11 @@ export class Session {
     this.#current = session;
     this.#refusedBy = undefined;
     this.#groupEpochs.clear();
-    this.#parts.client.setSession(session.token);
-    this.#parts.shares.session = session;
-    this.#note(() => this.#parts.outbox.onSession(session));
-    this.#parts.dataPlane.onSession(session.userId);
-    this.#parts.folders.setUser(session.userId);
+    this.#deps.client.setSession(session.token);
+    this.#deps.shares.session = session;
+    this.#tolerateDiskFull(() => this.#deps.outbox.onSession(session));
+    this.#deps.dataPlane.onSession(session.userId);
+    this.#deps.folders.setUser(session.userId);
     const { signal } = this.#run;
     this.#guard(session, this.#stayOnline(session, epoch, signal), signal);
     this.#guard(session, this.#follow(signal), signal);
@@ -233,16 +233,16 @@ export class Session {
     this.#current = null;
     this.#presenceEpoch = null;
     this.#groupEpochs.clear();
-    this.#parts.client.setSession(null);
-    this.#parts.dataPlane.onSession(null);
-    this.#parts.folders.setUser(null);
-    this.#parts.reads?.onLogout();
-    this.#parts.shares.session = null;
+    this.#deps.client.setSession(null);
+    this.#deps.dataPlane.onSession(null);
+    this.#deps.folders.setUser(null);
+    this.#deps.reads?.onLogout();
+    this.#deps.shares.session = null;
   }
 
   /** Handles a session that the trackers no longer know: logged out elsewhere, revoked, or replaced. */
   async #endedElsewhere(session: StoredSession): Promise<void> {
-    const { client, settings, log } = this.#parts;
+    const { client, settings, log } = this.#deps;
     const cluster = client.tracker?.clusterId ?? null;
     await this.#login.catch(() => {});
     if (this.#current?.token !== session.token) return;
@@ -265,22 +265,22 @@ export class Session {
   }
 
   #noteAccepted(): void {
-    const { client, settings } = this.#parts;
+    const { client, settings } = this.#deps;
     const cluster = client.tracker?.clusterId;
     if (cluster && cluster !== settings.get('session_cluster'))
-      this.#note(() => settings.set('session_cluster', cluster));
+      this.#tolerateDiskFull(() => settings.set('session_cluster', cluster));
   }
 
   #guard(session: StoredSession, work: Promise<void>, signal: AbortSignal): void {
     work.catch((error: unknown) => {
       if (signal.aborted) return;
       if (isMtError(error, 'NOT_LOGGED_IN')) void this.#endedElsewhere(session);
-      else this.#parts.log.error({ err: error }, 'the session cannot be renewed');
+      else this.#deps.log.error({ err: error }, 'the session cannot be renewed');
     });
   }
 
   async #stayOnline(session: StoredSession, firstEpoch: number | null, signal: AbortSignal): Promise<void> {
-    const { localAddresses, log } = this.#parts;
+    const { localAddresses, log } = this.#deps;
     let epoch = firstEpoch;
     while (!signal.aborted) {
       if (epoch === null) {
@@ -289,19 +289,19 @@ export class Session {
         this.#compareIn(0);
       }
       this.#presenceEpoch = epoch;
-      this.#inBackground(announceShares(this.#parts, session, signal), 'shares could not be announced');
-      this.#inBackground(announceName(this.#parts, session, signal), "the computer's name could not be announced");
+      this.#inBackground(announceShares(this.#deps, session, signal), 'shares could not be announced');
+      this.#inBackground(announceName(this.#deps, session, signal), "the computer's name could not be announced");
       // The first heartbeat is early, since it reports the daemon's addresses.
       this.beatSoon();
-      this.#parts.portCheck.refresh();
+      this.#deps.portCheck.refresh();
       for (;;) {
-        await this.#heartbeats.due(signal);
+        await this.#heartbeats.untilDue(signal);
         if (signal.aborted) return;
         if (this.#loggedAddress !== formatAddress(localAddresses.main)) break;
         try {
           const presence = await this.#heartbeats.beat(epoch, signal);
           // Two copies of a data directory would take the session from each other with every heartbeat. The one that started later keeps it.
-          this.#parts.folders.setSuperseded(presence === 'superseded');
+          this.#deps.folders.setSuperseded(presence === 'superseded');
           if (presence === 'offline') break;
         } catch (error) {
           if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
@@ -314,12 +314,12 @@ export class Session {
 
   /** Sends the next heartbeat early, to report changed pieces or addresses. */
   beatSoon(): void {
-    this.#heartbeats.soon();
+    this.#heartbeats.sendSoon();
   }
 
   /** Resumes the session from the current address, retrying until the trackers respond. */
   async #resume(signal: AbortSignal): Promise<number | null> {
-    const { client, localAddresses, log } = this.#parts;
+    const { client, localAddresses, log } = this.#deps;
     while (!signal.aborted) {
       try {
         const address = localAddresses.main;
@@ -341,7 +341,7 @@ export class Session {
   /** Follows the event stream until `signal` aborts. Revocations depend on it. @throws MtError NOT_LOGGED_IN */
   async #follow(signal: AbortSignal): Promise<void> {
     const session = this.#current!;
-    const { client, log } = this.#parts;
+    const { client, log } = this.#deps;
     while (!signal.aborted) {
       try {
         await client.watch('watch_session', {}, (event) => this.#onEvent(session, event), signal);
@@ -356,41 +356,41 @@ export class Session {
   /** Schedules one search for shares whose file or group was removed while events were missed. */
   #compareIn(delayMs: number): void {
     const { signal } = this.#run;
-    this.#parts.shares.versions.isCompared = false;
+    this.#deps.shares.versions.isCompared = false;
     if (this.#comparing !== null && delayMs > 0) return;
     clearTimeout(this.#comparing ?? undefined);
     this.#comparing = setTimeout(() => {
       this.#comparing = null;
       if (signal.aborted) return;
-      this.#inBackground(forgetRemoved(this.#parts, signal), 'shares could not be compared with the trackers');
+      this.#inBackground(forgetRemovedShares(this.#deps, signal), 'shares could not be compared with the trackers');
     }, delayMs).unref();
   }
 
   /** Runs background work that a full disk may abort. The next login or gap in the event stream repeats it. */
   #inBackground(work: Promise<void>, failure: string): void {
-    work.catch((error: unknown) => this.#parts.log.error({ err: error }, failure));
+    work.catch((error: unknown) => this.#deps.log.error({ err: error }, failure));
   }
 
   /**
    * Runs a write and tolerates a full disk, so that an event takes effect even if it cannot be recorded. It is
    * delivered again after the next gap.
    */
-  #note(work: () => void): void {
+  #tolerateDiskFull(work: () => void): void {
     try {
       work();
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      this.#parts.log.error({ err: error }, 'a session event could not be stored');
+      this.#deps.log.error({ err: error }, 'a session event could not be stored');
     }
   }
 
   #onEvent(session: StoredSession, event: SessionEvent): void {
     if (this.#current?.token !== session.token) return;
-    const { shares, client, dataPlane } = this.#parts;
+    const { shares, client, dataPlane } = this.#deps;
     if (event.reset && !event.session_ended) this.#noteAccepted();
-    if (event.trackers) this.#note(() => client.setMembers(event.trackers!));
+    if (event.trackers) this.#tolerateDiskFull(() => client.setMembers(event.trackers!));
     const hasJoined = event.epochs.some(({ group_id }) => !this.#groupEpochs.has(group_id));
-    if (event.reset || hasJoined || event.left_groups.length > 0) this.#parts.top?.onMemberships();
+    if (event.reset || hasJoined || event.left_groups.length > 0) this.#deps.top?.onMemberships();
     for (const { group_id, epoch } of event.epochs) {
       this.#groupEpochs.set(group_id, epoch);
       dataPlane.onEpoch(group_id, epoch, event.reset);
@@ -401,11 +401,11 @@ export class Session {
     }
     for (const { group_id, file_name } of event.removed_files) {
       const file = { groupId: group_id, fileName: file_name };
-      this.#note(() => shares.drop(file));
+      this.#tolerateDiskFull(() => shares.drop(file));
       dataPlane.onFileRemoved(file);
     }
     for (const { group_id, file_name, version, manifest_hash } of event.changed_files ?? []) {
-      this.#note(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
+      this.#tolerateDiskFull(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
     }
     // The snapshot lists all of the user's groups, so a missing one was left during the gap. That is confirmed before
     // anything is forgotten, since this tracker may lag. Files may have been removed too.
@@ -414,15 +414,15 @@ export class Session {
       this.#compareIn(shares.records().every(({ groupId }) => known.has(groupId)) ? Math.random() * COMPARE_MS_MAX : 0);
     for (const groupId of event.left_groups) {
       this.#groupEpochs.delete(groupId);
-      this.#note(() => shares.dropGroup(groupId));
+      this.#tolerateDiskFull(() => shares.dropGroup(groupId));
       dataPlane.onGroupLeft(groupId);
-      this.#parts.folders.onGap(groupId);
+      this.#deps.folders.onGap(groupId);
     }
-    if (event.reset) this.#parts.folders.onGap(null);
+    if (event.reset) this.#deps.folders.onGap(null);
     if (event.reset || event.left_groups.length > 0)
-      this.#parts.reads?.onMemberships((id) => (event.reset ? known.has(id) : !event.left_groups.includes(id)));
-    for (const groupId of event.purged_groups ?? []) this.#parts.reads?.onPurged(groupId);
-    for (const call of event.calls ?? []) dataPlane.onCalled(call);
+      this.#deps.reads?.onMemberships((id) => (event.reset ? known.has(id) : !event.left_groups.includes(id)));
+    for (const groupId of event.purged_groups ?? []) this.#deps.reads?.onPurged(groupId);
+    for (const call of event.calls ?? []) dataPlane.onReversalRequest(call);
     if (event.session_ended) void this.#endedElsewhere(session);
   }
 }

@@ -23,7 +23,7 @@ import { startDataPlane } from '../../daemon/data-plane.ts';
 import type { DataPlanePorts } from '../../daemon/network/flow/ports.ts';
 import { pieceSizeFor } from '../../daemon/pieces/geometry.ts';
 import type { ServableShare } from '../../daemon/storage/database/share-store.ts';
-import { Copies } from '../../daemon/storage/local-content/copies.ts';
+import { LocalCopies } from '../../daemon/storage/local-content/copies.ts';
 import { shareHolder } from '../../daemon/transfers/shares/holder.ts';
 
 const MiB = 1024 * 1024;
@@ -274,9 +274,9 @@ function portsOf(
       prepare: () => {},
       reportChanged: () => {},
       addDownloaded: async () => null,
-      giveUp: () => {},
+      reportCancelled: () => {},
     },
-    copies: new Copies([shareHolder({ find, namesOf: () => [], reportChanged: () => {}, bundles: () => [] })]),
+    copies: new LocalCopies([shareHolder({ find, namesOf: () => [], reportChanged: () => {}, bundles: () => [] })]),
     folders: { copiesOf: () => [], isUnpublished: () => false },
     identity: {
       ...identity,

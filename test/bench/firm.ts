@@ -143,9 +143,9 @@ async function measureQuestions(what: string, laptop: Computer): Promise<void> {
   const daemon = new DaemonClient((await laptop.ok<{ socket: string }>('status')).socket, WAIT.timeoutMs);
   const options = { signal: new AbortController().signal };
   const questions = {
-    status: () => daemon.ask('status', {}, options),
-    folder: () => daemon.ask('show_folder', { group_id: 'firm', brief: true }, options),
-    trash: () => daemon.ask('list_trash', { group_id: 'firm', limit: 100 }, options),
+    status: () => daemon.rpc('status', {}, options),
+    folder: () => daemon.rpc('show_folder', { group_id: 'firm', brief: true }, options),
+    trash: () => daemon.rpc('list_trash', { group_id: 'firm', limit: 100 }, options),
   };
   const figures: string[] = [];
   for (const [name, ask] of Object.entries(questions)) {

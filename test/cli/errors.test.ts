@@ -9,11 +9,11 @@ import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMAND_NAMES, commandNamed } from '../../cli/help/command-table.ts';
-import { LIKELY_WORDS } from '../../cli/help/likely-words.ts';
+import { COMMAND_SYNONYMS } from '../../cli/help/likely-words.ts';
 import { withCause } from '../../codec/causes/causes.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { ownServerDir } from '../../codec/system/base/places.ts';
-import { noteStart } from '../../daemon/base/process/last-start.ts';
+import { recordStart } from '../../daemon/base/process/last-start.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { ControlServer, hangs, refuses } from './control-server.ts';
@@ -126,11 +126,11 @@ test('an unknown command is USAGE with the nearest one', async () => {
 
 test('words that people try lead to the command', async () => {
   assert.equal(
-    [...LIKELY_WORDS.values()].filter((line) => !COMMAND_NAMES.includes(line.split(' ')[0]!)),
+    [...COMMAND_SYNONYMS.values()].filter((line) => !COMMAND_NAMES.includes(line.split(' ')[0]!)),
     [],
   );
   assert.equal(
-    [...LIKELY_WORDS.keys()].filter((word) => commandNamed(word) !== undefined),
+    [...COMMAND_SYNONYMS.keys()].filter((word) => commandNamed(word) !== undefined),
     [],
   );
   for (const [word, command] of [
@@ -243,7 +243,7 @@ test('a first command names mt join, and a later one how to start the daemon aga
   const state = mkdtempSync(join(tmpdir(), 'mt-first-'));
   const advice = async () => (await mt(['ls'], { socket: nowhere, env: { XDG_STATE_HOME: state } })).stderr;
   assert.match(await advice(), '\nBegin with mt join <code>, or with mt server start');
-  noteStart({ XDG_STATE_HOME: state }, { at: 1, data_dir: state, socket: nowhere, config: null, options: {} });
+  recordStart({ XDG_STATE_HOME: state }, { at: 1, data_dir: state, socket: nowhere, config: null, options: {} });
   assert.match(await advice(), /\nStart it with: mt daemon start\n$/);
   mkdirSync(ownServerDir({ XDG_STATE_HOME: state }));
   assert.match(await advice(), '\nStart it with: mt server start');

@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runWords } from '../../cli/run.ts';
+import { runCommandLine } from '../../cli/run.ts';
 import { onlyOnLinux } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 
@@ -133,7 +133,7 @@ async function runHere(words: readonly string[], { socket, env, cwd }: MtOptions
   };
   process.chdir(cwd ?? ownCwd);
   try {
-    const exit = await runWords(words, new AbortController().signal);
+    const exit = await runCommandLine(words, new AbortController().signal);
     return { exit, signal: null, ...written };
   } finally {
     process.chdir(ownCwd);

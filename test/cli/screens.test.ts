@@ -2,7 +2,7 @@
 import stringWidth from 'string-width';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cut, widthOf, wrap } from '../../cli/render/text.ts';
+import { truncateText, widthOf, wrap } from '../../cli/render/text.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { ControlServer } from './control-server.ts';
@@ -150,9 +150,9 @@ testOrSkip(
 
 test('text is measured in columns and cut between letters', () => {
   assert.equal(['ab', '日本', '👨‍👩‍👧', 'q\u0302', ''].map(widthOf), [2, 4, 2, 1, 0]);
-  assert.is(cut('日本語日本語.pdf', 10, 'middle'), '日本….pdf');
-  assert.is(cut('q\u0302q\u0302q\u0302', 2), 'q\u0302…');
-  assert.is(cut('short', 5), 'short');
+  assert.is(truncateText('日本語日本語.pdf', 10, 'middle'), '日本….pdf');
+  assert.is(truncateText('q\u0302q\u0302q\u0302', 2), 'q\u0302…');
+  assert.is(truncateText('short', 5), 'short');
   assert.equal(wrap('  one two three', 9), ['  one two', '  three']);
   assert.equal(wrap(`see ${'/a'.repeat(10)} now`, 12), ['see', '/a/a/a…a/a/a', 'now']);
 });

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
-import type { Proposed } from '../../cluster/node/replication/engine.ts';
+import type { ProposedCommand } from '../../cluster/node/replication/engine.ts';
 import { Tracker } from '../../cluster/node/tracker.ts';
 import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import {
@@ -20,7 +20,7 @@ import { RULES_VERSION } from '../../codec/versions.ts';
 import { TrackerClient } from '../../daemon/network/trackers/client.ts';
 import { ClusterTrust } from '../../daemon/network/trackers/trust.ts';
 import { Heartbeats } from '../../daemon/session/heartbeats.ts';
-import type { SettingsStore } from '../../daemon/storage/database/settings-store.ts';
+import type { SettingsTable } from '../../daemon/storage/database/settings-store.ts';
 import { type TestCluster, until } from './harness.ts';
 
 const HOST = '127.0.0.1';
@@ -85,7 +85,7 @@ export class LightDaemon {
       get: (key: string) => values.get(key) ?? null,
       set: (key: string, value: unknown) => void values.set(key, value),
       delete: (key: string) => void values.delete(key),
-    } as SettingsStore;
+    } as SettingsTable;
     this.client = new TrackerClient({
       identity: account.identity,
       trust: new CrowdTrust(settings, [], true),
@@ -148,15 +148,15 @@ export class LightDaemon {
         client: this.client,
         shares: { shortfalls: () => [] } as never,
         dataPlane: { partials: () => [] },
-        localAddresses: { main: PEER_ADDRESS, others: [], seenFrom: () => {} },
+        localAddresses: { main: PEER_ADDRESS, others: [], setObservedAddress: () => {} },
         portCheck: { isOpen: true, refresh: () => {} },
       },
       // Daemons of one process would share their ticks, and real ones do not.
       (ms, signal) => sleep(ms, undefined, { signal, ref: false }).catch(() => {}),
     );
-    heartbeats.soon();
+    heartbeats.sendSoon();
     for (let epoch = firstEpoch; ; ) {
-      await heartbeats.due(signal);
+      await heartbeats.untilDue(signal);
       if (signal.aborted) return;
       const presence = await heartbeats.beat(epoch, signal).catch(() => null);
       if (presence === 'online') this.counts.heartbeats++;
@@ -310,7 +310,7 @@ async function seed(cluster: TestCluster, groups: readonly Account[][]): Promise
       const seq = account.requests++;
       const actor = { fingerprint: identity.fingerprint, session: account.epoch === 0 ? null : session };
       const command = { type, clientId: seq === 0 ? null : session, seq, acked: seq, actor, payload };
-      const reply = await engine.propose(command as Proposed, CALL);
+      const reply = await engine.propose(command as ProposedCommand, CALL);
       if (!reply.ok) throw new Error(reply.error.message);
       return reply.result as { epoch: number };
     };

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import { peerTlsOptions } from '../../daemon/network/peer/auth/tls.ts';
 import type { BlockHeader } from '../../daemon/network/peer/connection/frame-reader.ts';
-import type { LinkOwner, PeerLink } from '../../daemon/network/peer/connection/peer-link.ts';
+import type { ConnectionOwner, PeerConnection } from '../../daemon/network/peer/connection/peer-link.ts';
 import { dial } from '../../daemon/network/peer/dial.ts';
 import { budget } from '../harness/budget.ts';
 import { until } from '../harness/until.ts';
@@ -25,13 +25,13 @@ test.before.each((context) => {
 test.after.each(({ world }) => world.close());
 
 /** Takes the first piece that it is offered, and then no other. */
-class Taker implements LinkOwner {
+class Taker implements ConnectionOwner {
   readonly got = Buffer.alloc(64 * KIB);
   piece: number | null = null;
   isDone = false;
   end: Error | null = null;
 
-  onMessage(link: PeerLink, message: Parameters<LinkOwner['onMessage']>[1]): void {
+  onMessage(link: PeerConnection, message: Parameters<ConnectionOwner['onMessage']>[1]): void {
     if (message.type === 'bitfield')
       return link.send({ type: 'bitfield', bytes: new Uint8Array(message.bytes.length) });
     if (message.type !== 'offer') return;
@@ -40,26 +40,26 @@ class Taker implements LinkOwner {
     this.piece = piece;
     link.send({ type: 'accept', offered: piece, piece, ranges: [], reverse: false });
   }
-  onBlock(_link: PeerLink, { piece, offset, size }: BlockHeader): Buffer | null {
+  onBlock(_link: PeerConnection, { piece, offset, size }: BlockHeader): Buffer | null {
     return piece === this.piece && !this.isDone ? this.got.subarray(offset, offset + size) : null;
   }
-  onBlockEnd(link: PeerLink, { piece, offset, size }: BlockHeader, kept: boolean): void {
+  onBlockEnd(link: PeerConnection, { piece, offset, size }: BlockHeader, kept: boolean): void {
     if (!kept || offset + size < this.got.length) return;
     this.isDone = true;
     link.send({ type: 'got', piece });
     link.send({ type: 'have', pieces: [piece] });
   }
   onTicket(): void {}
-  onDetail(): void {}
+  onExtension(): void {}
   readonly isContentLimited = false;
   onContent(): void {}
   onRtt(): void {}
-  onClose(_link: PeerLink, error: Error): void {
+  onClose(_link: PeerConnection, error: Error): void {
     this.end = error;
   }
 }
 
-async function enter(world: World, seeder: TestDaemon, number: number): Promise<{ link: PeerLink; taker: Taker }> {
+async function enter(world: World, seeder: TestDaemon, number: number): Promise<{ link: PeerConnection; taker: Taker }> {
   const identity = await makeDaemonIdentity(Date.now());
   const user = `user-${number}`;
   const {
@@ -76,7 +76,7 @@ async function enter(world: World, seeder: TestDaemon, number: number): Promise<
     ticket: world.ticket('file', { user, fingerprint: identity.fingerprint }),
   };
   return new Promise((resolve, reject) => {
-    const onLink = (link: PeerLink) => {
+    const onLink = (link: PeerConnection) => {
       const taker = new Taker();
       link.owner = taker;
       resolve({ link, taker });
@@ -92,7 +92,7 @@ test(`${LINKS} links to one daemon: each is let in and served`, async ({ world }
   const content = randomBytes(4 * MIB);
   seeder.share('file', content, 64 * KIB);
   const before = process.memoryUsage().rss;
-  const all: { link: PeerLink; taker: Taker }[] = [];
+  const all: { link: PeerConnection; taker: Taker }[] = [];
   while (all.length < LINKS) {
     const numbers = Array.from({ length: AT_ONCE }, (_, i) => all.length + i);
     all.push(...(await Promise.all(numbers.map((number) => enter(world, seeder, number)))));

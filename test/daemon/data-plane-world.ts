@@ -22,7 +22,7 @@ import type {
   WatchFileEvent,
 } from '../../daemon/network/flow/ports.ts';
 import { Bitfield } from '../../daemon/pieces/bitfield.ts';
-import { Copies } from '../../daemon/storage/local-content/copies.ts';
+import { LocalCopies } from '../../daemon/storage/local-content/copies.ts';
 import { shareHolder } from '../../daemon/transfers/shares/holder.ts';
 import { type DaemonOptions, TestDaemon } from './test-daemon.ts';
 
@@ -180,12 +180,12 @@ export class World {
         this.hold(daemon, share.fileName, true);
         return this.trackerError ? `not recorded: ${this.trackerError.message}` : null;
       },
-      giveUp: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
+      reportCancelled: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
     };
     return {
       trackers: this.#trackersOf(daemon),
       shares,
-      copies: new Copies([shareHolder(shares), daemon.folder]),
+      copies: new LocalCopies([shareHolder(shares), daemon.folder]),
       folders: { copiesOf: () => [], isUnpublished: () => false },
       identity: {
         keyPem,
@@ -240,7 +240,7 @@ export class World {
         const { address: seen, identity } = daemon;
         this.calls++;
         const from = { call, group_id, file_name, fingerprint: identity.fingerprint, ticket: Uint8Array.from(ticket) };
-        sharer.plane.onCalled({ ...from, addresses: [seen], seen, meeting: null });
+        sharer.plane.onReversalRequest({ ...from, addresses: [seen], seen, meeting: null });
         return { seen: sharer.address, meeting: null };
       },
       localEnd: () => null,

@@ -9,9 +9,9 @@ import type { DownloadRow } from '../../codec/control/control-api.ts';
 import type { Address } from '../../codec/ids.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
 import type { FetchedContent, WantedContent } from '../../daemon/network/flow/folder-ports.ts';
-import type { DataPlane, DownloadAnswer, DownloadRequest, TransferLimits } from '../../daemon/network/flow/ports.ts';
+import type { DataPlane, DownloadResult, DownloadRequest, TransferLimits } from '../../daemon/network/flow/ports.ts';
 import type { ServableShare } from '../../daemon/storage/database/share-store.ts';
-import { openStore, type Sqlite } from '../../daemon/storage/database/store.ts';
+import { openDaemonDatabase, type Sqlite } from '../../daemon/storage/database/store.ts';
 import type { FetchContext } from '../../daemon/transfers/fetch/context.ts';
 import { manifestOf } from '../harness/files.ts';
 import { GROUP, type World } from './data-plane-world.ts';
@@ -46,7 +46,7 @@ export class TestDaemon {
   }
 
   async start({ limits = { up: 0, down: 0 } }: DaemonOptions = {}): Promise<void> {
-    this.#db = openStore(join(this.dir, 'peer.sqlite'));
+    this.#db = openDaemonDatabase(join(this.dir, 'peer.sqlite'));
     const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: this.#world.portsOf(this),
       listen: { host: '127.0.0.1', port: 0 },
@@ -98,7 +98,7 @@ export class TestDaemon {
     const controller = new AbortController();
     const how = { destination: this.path(''), force: false, detach: false, peer: null };
     const request = { group_id: GROUP, file_name: name, ...how, ...more };
-    const answer: Promise<DownloadAnswer> = this.plane.download(request, {
+    const answer: Promise<DownloadResult> = this.plane.download(request, {
       signal: controller.signal,
       onProgress: (row) => rows.push(row),
     });

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import pino from 'pino';
 import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import { identityOf } from '../../daemon/base/system/file-identity.ts';
-import { type ServableShare, type ShareRecord, ShareStore } from '../../daemon/storage/database/share-store.ts';
-import { openStore, type Sqlite } from '../../daemon/storage/database/store.ts';
+import { type ServableShare, type ShareRecord, ShareTable } from '../../daemon/storage/database/share-store.ts';
+import { openDaemonDatabase, type Sqlite } from '../../daemon/storage/database/store.ts';
 import { Shares } from '../../daemon/transfers/shares/registry.ts';
 import { manifestOf } from '../harness/files.ts';
 
@@ -35,9 +35,9 @@ export function withShares(body: (parts: TestShares) => Promise<void>): () => Pr
 }
 
 function open(home: string): TestShares {
-  const db = openStore(join(home, 'store.sqlite'));
+  const db = openDaemonDatabase(join(home, 'store.sqlite'));
   const outbox = { add: () => ({}), kick: () => {}, wait: async () => ({}) } as never;
-  const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped: () => {} });
+  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
   shares.session = { userId: 'bob', token: 'b'.repeat(32) };
   const put = (path: string, fileName: string, text: string) => {
     mkdirSync(dirname(path), { recursive: true });

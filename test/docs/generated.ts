@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { byExit } from '../../cli/common/error-sets.ts';
+import { groupByExit } from '../../cli/common/error-sets.ts';
 import { commandsByTask, loadActions, summaryOf, usageOf } from '../../cli/help/command-table.ts';
 import { visible } from '../../cli/input/definitions.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
@@ -53,7 +53,7 @@ const EXIT_MEANINGS: Readonly<Record<(typeof EXIT_OF)[ErrorCode], string>> = {
 };
 
 function errors(): string {
-  const rows = byExit(Object.keys(EXIT_OF) as ErrorCode[]).map(([exit, codes]) => [
+  const rows = groupByExit(Object.keys(EXIT_OF) as ErrorCode[]).map(([exit, codes]) => [
     String(exit),
     EXIT_MEANINGS[EXIT_OF[codes[0]!]],
     codes.map((code) => `\`${code}\``).join(', '),

@@ -64,8 +64,8 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       'the same, for a user who syncs or keeps a group',
-      count(state.KEPT_FACTOR * state.FILES_PER_USER_NEW),
-      `${state.KEPT_FACTOR} times \`--files-per-user\`. Further files still arrive, but do not count as copies. The store has no limit`,
+      count(state.KEEPER_QUOTA_FACTOR * state.FILES_PER_USER_NEW),
+      `${state.KEEPER_QUOTA_FACTOR} times \`--files-per-user\`. Further files still arrive, but do not count as copies. The store has no limit`,
     ],
     [
       'metadata of one user',
@@ -112,29 +112,29 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ['wrong links of one address', rate(gateway.WRONG_LINKS), 'valid links still work'],
     [
       'downloads through links at once',
-      count(gateway.AT_ONCE.linkDownloads.total),
-      `${gateway.AT_ONCE.linkDownloads.each} for one link; members have ${gateway.AT_ONCE.memberDownloads.total} more`,
+      count(gateway.CONCURRENCY.linkDownloads.total),
+      `${gateway.CONCURRENCY.linkDownloads.each} for one link; members have ${gateway.CONCURRENCY.memberDownloads.total} more`,
     ],
     [
       'downloads of the program at once',
-      count(gateway.AT_ONCE.packageDownloads.total),
-      `${gateway.AT_ONCE.packageDownloads.each} for one address`,
+      count(gateway.CONCURRENCY.packageDownloads.total),
+      `${gateway.CONCURRENCY.packageDownloads.each} for one address`,
     ],
     [
       'uploads through links at once',
-      count(gateway.AT_ONCE.linkUploads.total),
-      `${gateway.AT_ONCE.linkUploads.each} for one link; members have ${gateway.AT_ONCE.memberUploads.total} more`,
+      count(gateway.CONCURRENCY.linkUploads.total),
+      `${gateway.CONCURRENCY.linkUploads.each} for one link; members have ${gateway.CONCURRENCY.memberUploads.total} more`,
     ],
     [
       'a picture that gets a thumbnail',
       `${size(THUMBNAIL_SOURCE_BYTES_MAX)}, ${thumbnail.PIXELS_MAX / 1e6} megapixels`,
       `decoded within ${time(thumbnail.DECODE_MS_MAX)} and ${size(thumbnail.DECODER_BYTES_MAX)}; others get an icon`,
     ],
-    ["a request's headers", `${size(gateway.HEADER_BYTES_MAX)} in ${time(gateway.TIMES.headersMs)}`, ''],
+    ["a request's headers", `${size(gateway.HEADER_BYTES_MAX)} in ${time(gateway.TIMEOUTS.headersMs)}`, ''],
     [
       'slowest upload',
-      `${size(gateway.UPLOAD_BYTES_PER_WINDOW_MIN)} in ${time(gateway.TIMES.bodyWindowMs)}`,
-      `a download may stall for ${time(gateway.TIMES.sendMs)}`,
+      `${size(gateway.UPLOAD_BYTES_PER_WINDOW_MIN)} in ${time(gateway.TIMEOUTS.bodyWindowMs)}`,
+      `a download may stall for ${time(gateway.TIMEOUTS.sendMs)}`,
     ],
   ],
   Folders: [
@@ -173,7 +173,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   'Versions and history': [
     [
       'time that folders keep replaced and deleted files',
-      time(codec.RETIRED_MS),
+      time(codec.VERSION_RETENTION_MS),
       '`mt keep --versions` keeps earlier versions for as long as their file exists',
     ],
     ["a folder's archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
@@ -181,11 +181,11 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       'earlier versions of one file',
       count(state.RETIRED_PER_FILE_MAX),
-      `the latest ${state.LATEST_KEPT} stay; older ones are thinned out`,
+      `the latest ${state.LATEST_VERSIONS_KEPT} stay; older ones are thinned out`,
     ],
     [
       "a group's history at the trackers: earlier versions, deleted files and events",
-      `${codec.RETIRED_MS / DAY_MS} days`,
+      `${codec.VERSION_RETENTION_MS / DAY_MS} days`,
       'a version stays longer while a computer has it or a snapshot contains it. `mt trackerd events` reads the whole log',
     ],
     [

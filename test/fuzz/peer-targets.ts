@@ -80,7 +80,7 @@ const frameReader: Target = {
       const count = Math.min(1 + random(room.length), room.length, bytes.length - at);
       room.set(bytes.subarray(at, at + count));
       at += count;
-      reader.taken(count);
+      reader.consume(count);
     }
   },
   allows: isDeclared,

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import * as v from 'valibot';
 import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { decodeInvitation, encodeInvitation, generateInvitation } from '../../codec/auth/invitation.ts';
-import { openTicket, signTicket } from '../../codec/auth/ticket.ts';
+import { verifyTicket, signTicket } from '../../codec/auth/ticket.ts';
 import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { adminApi, adminHelloSchema } from '../../codec/cluster/admin-api.ts';
 import { channelApi } from '../../codec/cluster/tracker-channel.ts';
@@ -16,7 +16,7 @@ import { daemonHelloSchema, trackerApi, trackerHelloSchema } from '../../codec/t
 import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { encodeFrame, FrameParser } from '../../codec/wire/frames.ts';
 import { type Api, type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
-import { readMap } from '../../daemon/storage/disk/resume.ts';
+import { readResumeMap } from '../../daemon/storage/disk/resume.ts';
 import { PEER_TARGETS } from './peer-targets.ts';
 import { type Random, sample } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
@@ -163,7 +163,7 @@ const files: Target[] = [
         },
         key,
       ),
-    run: (bytes) => void openTicket(bytes, [key], Date.now()),
+    run: (bytes) => void verifyTicket(bytes, [key], Date.now()),
     allows: isDeclared,
   },
   {
@@ -208,7 +208,7 @@ const files: Target[] = [
       return map;
     },
     run: (bytes) => {
-      const { verified, candidates } = readMap(
+      const { verified, candidates } = readResumeMap(
         Buffer.from(bytes),
         { manifestHash: hash, pieceCount: 16 },
         Buffer.alloc(16),

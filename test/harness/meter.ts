@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { VERSION } from '../../cli/client/version.ts';
 import { type ControlApi, controlApi, controlHelloSchema, type DownloadRow } from '../../codec/control/control-api.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { HAS_PIPES, readPipe } from '../../codec/system/network/pipes.ts';
+import { HAS_PIPES, readPipeFile } from '../../codec/system/network/pipes.ts';
 import { type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { until } from './until.ts';
 import type { Daemon } from './world.ts';
@@ -18,7 +18,7 @@ export class Meter {
   }
 
   static async of(daemon: Daemon): Promise<Meter> {
-    const rpc = new RpcConnection<ControlApi>(connect(HAS_PIPES ? readPipe(daemon.socket).name : daemon.socket), {
+    const rpc = new RpcConnection<ControlApi>(connect(HAS_PIPES ? readPipeFile(daemon.socket).name : daemon.socket), {
       calls: controlApi,
       hello: { program: 'mt', version: VERSION },
       helloSchema: controlHelloSchema,

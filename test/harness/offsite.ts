@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { Restored } from '../../cli/server/offsite/restore.ts';
+import type { OffsiteRestoreResult } from '../../cli/server/offsite/restore.ts';
 import type { OffsiteStatus } from '../../cli/server/offsite/status.ts';
 import { readRecoveryFile } from '../../cli/server/offsite/variables.ts';
 import { cheapenResticKey } from './cheap-restic-key.ts';
@@ -138,7 +138,7 @@ export class Site {
   /** Restores the newest copy's files on a new computer. */
   async expectRestorable(content: object): Promise<void> {
     const computer = this.computer();
-    const { missing } = await computer.ok<Restored>('offsite', 'restore', this.recoveryFile, 'back', '--files-only');
+    const { missing } = await computer.ok<OffsiteRestoreResult>('offsite', 'restore', this.recoveryFile, 'back', '--files-only');
     safety.equal([missing, contentOf(computer.path('back/lab'))], [0, content]);
     safety.not.ok(existsSync(computer.state('cluster.key')));
   }

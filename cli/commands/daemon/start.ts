@@ -64,7 +64,7 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DaemonStart);
     const socket = socketPath(flags.socket, process.env);
-    const running = (await this.ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
+    const running = (await this.rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
     const options = Object.entries({ config: flags.config, 'data-dir': flags['data-dir'], socket: flags.socket });
     const mapPort = flags['map-port'] === undefined ? [] : [flags['map-port'] ? '--map-port' : '--no-map-port'];
     const named = options.flatMap(([k, v]) => (v ? [`--${k}`, v] : []));
@@ -131,7 +131,7 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
    * @returns the page's URL, or null if it is off.
    */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
-    const { decline, endPageOfDaemon, readKept, startWithDaemon } = await import('../../desktop/address/always.ts');
+    const { declinePermanentPage: decline, stopPageOfDaemon: endPageOfDaemon, readPermanentPage: readKept, startPageWithDaemon: startWithDaemon } = await import('../../desktop/address/always.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);
     if (wanted === false) {
       await endPageOfDaemon(socket);

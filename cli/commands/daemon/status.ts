@@ -2,7 +2,7 @@ import { startsAtLogin } from '../../common/at-login.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 import { ignoredArgs, ignoredFlags } from '../../input/definitions.ts';
-import { facts } from '../../render/table.ts';
+import { keyValueTable } from '../../render/table.ts';
 import { formatDuration } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import DaemonStart from './start.ts';
@@ -16,10 +16,10 @@ export default class DaemonStatus extends BaseCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(DaemonStatus);
-    const { pid, version, uptime_ms, socket, data_dir } = await this.ask('status', {});
+    const { pid, version, uptime_ms, socket, data_dir } = await this.rpc('status', {});
     const at_login = startsAtLogin(socket) || serverStartsAtLogin();
-    this.answer({ pid, version, uptime_ms, socket, data_dir, at_login }, () =>
-      facts([
+    this.printResult({ pid, version, uptime_ms, socket, data_dir, at_login }, () =>
+      keyValueTable([
         ['daemon', `version ${version}, process ${pid}, running for ${formatDuration(uptime_ms)}`],
         ['socket', socket],
         ['data', data_dir],

@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { isMtError, nullOn } from '../../../codec/errors.ts';
-import { endOldDaemon } from '../../client/daemon-process.ts';
+import { stopOldDaemon } from '../../client/daemon-process.ts';
 import { socketPath } from '../../client/socket-path.ts';
 import { startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { DAEMON_ERRORS } from '../../common/error-sets.ts';
 import { ignoredArgs, ignoredFlags } from '../../input/definitions.ts';
-import { askSupervisor } from '../../server/socket.ts';
+import { querySupervisor } from '../../server/socket.ts';
 import DaemonStart from './start.ts';
 
 export default class DaemonStop extends BaseCommand {
@@ -25,11 +25,11 @@ export default class DaemonStop extends BaseCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(DaemonStop);
     const socket = socketPath(flags.socket, process.env);
-    const pid = (await this.ask('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
+    const pid = (await this.rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
     const isForGood = flags['at-login'];
     const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
-    await (await import('../../desktop/address/always.ts')).endPageOfDaemon(socket);
-    const isServers = pid !== null && (await askSupervisor().catch(nullOn()))?.programs.some((one) => one.pid === pid);
+    await (await import('../../desktop/address/always.ts')).stopPageOfDaemon(socket);
+    const isServers = pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((one) => one.pid === pid);
     if (pid !== null) await this.#endProcess(pid);
     if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');
     const text =
@@ -44,7 +44,7 @@ export default class DaemonStop extends BaseCommand {
       await this.stopDaemon();
     } catch (error) {
       if (!isMtError(error, 'PROTOCOL')) throw error;
-      await endOldDaemon(pid, this.timeoutMs);
+      await stopOldDaemon(pid, this.timeoutMs);
     }
   }
 }

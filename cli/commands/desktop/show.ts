@@ -14,7 +14,7 @@ export default class DesktopShow extends DesktopCommand {
     const { args } = await this.parseLine(DesktopShow);
     const { showOnPage } = await import('../../desktop/show.ts');
     const shown = await this.withErrorNotice(() =>
-      showOnPage(this.absolutePath(args.path), this.ask.bind(this), this.socket!),
+      showOnPage(this.absolutePath(args.path), this.rpc.bind(this), this.socket!),
     );
     this.done(shown, `Opened it on the page of ${shown.group_id}.`);
   }

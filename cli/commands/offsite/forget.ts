@@ -4,7 +4,7 @@ import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { parseTime } from '../../input/moment.ts';
 import { formatTime, plural } from '../../render/units.ts';
 import type { Copy } from '../../server/offsite/copies.ts';
-import { type Forgetting, forgetBefore } from '../../server/offsite/maintenance.ts';
+import { type ForgetPlan, forgetBefore } from '../../server/offsite/maintenance.ts';
 
 export default class OffsiteForget extends OffsiteCommand {
   static override description = 'Deletes old copies. That cannot be undone.';
@@ -36,7 +36,7 @@ export default class OffsiteForget extends OffsiteCommand {
         `--before takes a time, not "${before}"`,
         'For example: 7d, 2026-12-01 or now',
       );
-    const confirm = async (plan: Forgetting): Promise<void> => {
+    const confirm = async (plan: ForgetPlan): Promise<void> => {
       const effect = `This deletes ${droppedText(plan)}, and cannot be undone`;
       if (!this.isAtTerminal) throw new MtError('USAGE', effect, 'Add --yes to do it.');
       await this.confirm([`${effect}.`], 'Delete them?', { mayAsk: true });
@@ -52,7 +52,7 @@ export default class OffsiteForget extends OffsiteCommand {
   }
 }
 
-function droppedText({ dropped, remaining }: Forgetting): string {
+function droppedText({ dropped, remaining }: ForgetPlan): string {
   const groupsOf = (copies: readonly Copy[]): string[] =>
     copies.flatMap(({ folders }) => folders.map(({ group_id }) => group_id));
   const ending = [...new Set(groupsOf(dropped))].filter((id) => !groupsOf(remaining).includes(id));

@@ -51,7 +51,7 @@ export default class OffsiteList extends OffsiteCommand {
       String(files),
       formatSize(size),
     ]);
-    this.answer(
+    this.printResult(
       { copies },
       () =>
         table(['COPY', 'TIME', 'COMPLETE', { right: 'FILES' }, { right: 'SIZE' }], rows) ||

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { EXIT_OF } from '../../../codec/errors.ts';
-import { unanswered } from '../../client/unanswered.ts';
+import { nullOnFailure } from '../../client/unanswered.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { columnsOf } from '../../render/screen.ts';
 import { restoredText, restoreOffsite } from '../../server/offsite/restore.ts';
@@ -42,7 +42,7 @@ It needs only the recovery file and the repository. The exit number is 9 if file
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OffsiteRestore);
-    const status = await this.ask('status', {}).catch(unanswered);
+    const status = await this.rpc('status', {}).catch(nullOnFailure);
     const restored = await restoreOffsite({
       ...this.caller,
       recoveryFile: this.absolutePath(args.recovery_file),
@@ -53,6 +53,6 @@ It needs only the recovery file and the repository. The exit number is 9 if file
       warn: (sentence) => this.warning(sentence),
     });
     if (restored.missing > 0) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.answerWhole(restored, restoredText(restored, columnsOf(process.stdout)));
+    this.printVerbatim(restored, restoredText(restored, columnsOf(process.stdout)));
   }
 }

@@ -28,9 +28,9 @@ It first waits for the folders for up to 10 minutes, or for --timeout. The exit 
     await this.parseLine(OffsiteRun);
     await this.requireServer();
     const waitMsMax = hasFlag(this.argv, '--timeout') ? this.timeoutMs : WAIT_MS_MAX;
-    const status = await runOffsite({ ...this.caller, ask: this.ask.bind(this), waitMsMax });
+    const status = await runOffsite({ ...this.caller, rpc: this.rpc.bind(this), waitMsMax });
     if (status.state === 'complete') return this.done(status, statusText(status));
     this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.answer(status, () => statusText(status));
+    this.printResult(status, () => statusText(status));
   }
 }

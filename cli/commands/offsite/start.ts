@@ -6,9 +6,9 @@ import { MtError } from '../../../codec/errors.ts';
 import { parseCount, parseRate } from '../../../codec/text/typed-size.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { plural } from '../../render/units.ts';
-import { outsideCredentials, readAddress } from '../../server/offsite/address.ts';
+import { outsideCredentials, parseRepositoryAddress } from '../../server/offsite/address.ts';
 import { KEEP_DAYS, type StartOptions, startOffsite } from '../../server/offsite/start.ts';
-import { askSupervisor } from '../../server/socket.ts';
+import { querySupervisor } from '../../server/socket.ts';
 
 export default class OffsiteStart extends OffsiteCommand {
   static override description = `Makes the server send a copy to a repository daily, starting now.
@@ -55,7 +55,7 @@ It writes the recovery file, without which nothing can be restored.`;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OffsiteStart);
-    const address = readAddress(args.repository);
+    const address = parseRepositoryAddress(args.repository);
     const recoveryFile = this.absolutePath(flags.recovery);
     const options = optionsOf(flags);
     const envFile = flags.env === undefined ? null : this.absolutePath(flags.env);
@@ -70,7 +70,7 @@ It writes the recovery file, without which nothing can be restored.`;
       roots,
       signal: this.signal,
     });
-    const server = await askSupervisor();
+    const server = await querySupervisor();
     const own = folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id));
     const copied = [...(server?.store ? ['every stored group'] : []), ...own];
     const lines = [

@@ -14,6 +14,6 @@ The exit number is 9 if there is no complete copy of the last 48 hours.`;
     await this.requireServer();
     const status = offsiteStatus();
     if (isOverdue(status) || status.damaged) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    this.answer(status, () => statusText(status));
+    this.printResult(status, () => statusText(status));
   }
 }

@@ -1,5 +1,5 @@
 import { OffsiteCommand } from '../../common/offsite-command.ts';
-import { readIntact, removeDocument, writeDocument } from '../../server/files.ts';
+import { removeDocument, writeDocument, readIntactDocument } from '../../server/files.ts';
 import { ownSeries } from '../../server/offsite/record.ts';
 import { offsiteStatus } from '../../server/offsite/status.ts';
 
@@ -11,7 +11,7 @@ export default class OffsiteStop extends OffsiteCommand {
   override async run(): Promise<void> {
     await this.parseLine(OffsiteStop);
     ownSeries();
-    const settings = readIntact('offsite');
+    const settings = readIntactDocument('offsite');
     const stopped = Boolean(settings?.started_at);
     if (settings) writeDocument('offsite', { ...settings, started_at: null });
     removeDocument('offsite-restored');

@@ -30,7 +30,7 @@ The group's history shows it, also when you add yourself.`;
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     const added = await this.change(flags, (fields) =>
-      this.ask('operator_add_member', { group_id, user_id, ...(flags.role && { role: flags.role }), ...fields }),
+      this.rpc('operator_add_member', { group_id, user_id, ...(flags.role && { role: flags.role }), ...fields }),
     );
     this.done(added, `${user_id} is in ${group_id} now, as ${added.role}.`);
   }

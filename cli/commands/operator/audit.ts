@@ -58,7 +58,7 @@ It has logins, every change of access, and downloads through the gateway. Paths 
     let head: string | null = null;
     let count = 0;
     // Page by page, so that an export of any size takes little memory.
-    for await (const page of pagesOf((after: string | null) => this.ask('operator_audit', { ...filter, after }))) {
+    for await (const page of pagesOf((after: string | null) => this.rpc('operator_audit', { ...filter, after }))) {
       if (page.events.length > 0)
         await write((count === 0 ? format.start : '') + format.page(page.events, count === 0));
       count += page.events.length;
@@ -81,16 +81,16 @@ It has logins, every change of access, and downloads through the gateway. Paths 
         withCommand('List them with: ', `mt operator ${listing}`),
       );
     if (group_id !== null) {
-      const groups = await this.all(
-        (after) => this.ask('operator_groups', { after, part: group_id }),
+      const groups = await this.listAll(
+        (after) => this.rpc('operator_groups', { after, part: group_id }),
         (page) => page.groups,
       );
       if (!groups.some((one) => one.group_id === group_id))
         throw unknown('NO_SUCH_GROUP', `group ${group_id}`, 'groups');
     }
     if (user_id !== null) {
-      const people = await this.all(
-        (after) => this.ask('operator_people', { after, part: user_id }),
+      const people = await this.listAll(
+        (after) => this.rpc('operator_people', { after, part: user_id }),
         (page) => page.people,
       );
       if (!people.some((one) => one.user_id === user_id))

@@ -12,10 +12,10 @@ export default class OperatorComputers extends OperatorCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(OperatorComputers);
     const user_id = args.user_id === undefined ? null : requireId('user', args.user_id);
-    const computers = await this.all(
-      (after) => this.ask('operator_computers', { user_id, after }),
+    const computers = await this.listAll(
+      (after) => this.rpc('operator_computers', { user_id, after }),
       (page) => page.computers,
     );
-    this.answer({ computers }, () => computersTable(computers, { withUser: true, withFolder: false }));
+    this.printResult({ computers }, () => computersTable(computers, { withUser: true, withFolder: false }));
   }
 }

@@ -5,7 +5,7 @@ import { countLines, onlyCopyLines } from '../../../codec/tracker/departure-text
 import { chooseComputer } from '../../common/computers.ts';
 import { ACTION_ERRORS, OperatorCommand, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
-import { nameOf } from '../../render/computers.ts';
+import { computerLabelOf } from '../../render/computers.ts';
 import { escapeForTerminal } from '../../render/escape.ts';
 
 export default class OperatorForget extends OperatorCommand {
@@ -34,8 +34,8 @@ The app passwords that it made end, and its links are suspended, except plain on
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorForget);
     const user_id = requireId('user', args.user_id);
-    const listed = await this.all(
-      (after) => this.ask('operator_computers', { user_id, after }),
+    const listed = await this.listAll(
+      (after) => this.rpc('operator_computers', { user_id, after }),
       (page) => page.computers,
     );
     const computer = chooseComputer(args.computer, {
@@ -45,10 +45,10 @@ The app passwords that it made end, and its links are suspended, except plain on
     });
     const { computer_id, name } = computer;
     const plan = await this.change(flags, (fields) =>
-      this.ask('operator_forget', { user_id, computer_id, stolen: flags.stolen, ...fields }),
+      this.rpc('operator_forget', { user_id, computer_id, stolen: flags.stolen, ...fields }),
     );
     const lines = [
-      `Retired ${escapeForTerminal(nameOf(computer))} of ${user_id} from every group.`,
+      `Retired ${escapeForTerminal(computerLabelOf(computer))} of ${user_id} from every group.`,
       ...countLines([
         ['App passwords that have ended', plan.ended_app_passwords],
         ['Links that are suspended', plan.suspended_links],

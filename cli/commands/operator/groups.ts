@@ -9,11 +9,11 @@ export default class OperatorGroups extends OperatorCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(OperatorGroups);
-    const groups = await this.all(
-      (after) => this.ask('operator_groups', { after }),
+    const groups = await this.listAll(
+      (after) => this.rpc('operator_groups', { after }),
       (page) => page.groups,
     );
-    this.answer({ groups }, () =>
+    this.printResult({ groups }, () =>
       table(
         [
           { left: 'group', whole: true },

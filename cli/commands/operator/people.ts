@@ -9,11 +9,11 @@ export default class OperatorPeople extends OperatorCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(OperatorPeople);
-    const people = await this.all(
-      (after) => this.ask('operator_people', { after }),
+    const people = await this.listAll(
+      (after) => this.rpc('operator_people', { after }),
       (page) => page.people,
     );
-    this.answer({ people }, () =>
+    this.printResult({ people }, () =>
       table(
         [
           { left: 'user', whole: true },

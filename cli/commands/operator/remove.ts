@@ -1,8 +1,8 @@
-import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
 import { removalLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
+import * as Flags from '@oclif/core/flags';
 
 export default class OperatorRemove extends OperatorCommand {
   static override description = `Removes an account for good.
@@ -31,10 +31,10 @@ The successor gets the groups that it owns. Without one, each passes to its long
     const { args, flags } = await this.parseLine(OperatorRemove);
     const user_id = requireId('user', args.user_id);
     const successor = flags.successor === undefined ? null : requireId('user', flags.successor);
-    const remove = (fields: object) => this.ask('operator_remove', { user_id, successor, ...fields });
+    const remove = (fields: object) => this.rpc('operator_remove', { user_id, successor, ...fields });
     if (flags['dry-run']) {
       const plan = await remove({ dry_run: true });
-      return this.answer(plan, () => [`If ${user_id} is removed:`, ...removalLines(user_id, plan)].join('\n'));
+      return this.printResult(plan, () => [`If ${user_id} is removed:`, ...removalLines(user_id, plan)].join('\n'));
     }
     if (this.canAsk && !flags.yes)
       await this.confirm(removalLines(user_id, await remove({ dry_run: true })), `Remove ${user_id}?`);

@@ -23,7 +23,7 @@ It needs a code and --yes only if no other computer has some of the member's fil
     const { args, flags } = await this.parseLine(OperatorRemoveMember);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    const remove = (fields: object) => this.ask('operator_remove_member', { group_id, user_id, ...fields });
+    const remove = (fields: object) => this.rpc('operator_remove_member', { group_id, user_id, ...fields });
     const losses = this.canAsk && !flags.yes ? onlyCopyLines(await remove({ dry_run: true })) : [];
     await this.confirm(losses, 'Go ahead?');
     const plan = await this.change({ ...flags, yes: flags.yes || losses.length > 0 }, remove);

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
-import { appStaysLine, countLines } from '../../../codec/tracker/departure-text.ts';
+import { authenticatorReminder, countLines } from '../../../codec/tracker/departure-text.ts';
 import {
   ACTION_ERRORS,
   loginLines,
@@ -38,7 +38,7 @@ It prints the password once, and its user chooses another at the next login. The
       password: (await readPassword('', { fromStdin: true, noInput: true, signal: this.signal })).text,
     };
     const reset = await this.change(flags, (fields) =>
-      this.ask('operator_reset_password', { user_id, ...given, ...fields }),
+      this.rpc('operator_reset_password', { user_id, ...given, ...fields }),
     );
     const lines = [
       given ? `The password of ${user_id} is set.` : `New password of ${user_id}: ${reset.password}`,
@@ -47,8 +47,8 @@ It prints the password once, and its user chooses another at the next login. The
         ['Links that are suspended', reset.suspended_links],
       ]),
       ...loginLines(user_id, reset),
-      ...(reset.login_code ? [] : [appStaysLine(`mt operator reset_second_factor ${user_id}`)]),
+      ...(reset.login_code ? [] : [authenticatorReminder(`mt operator reset_second_factor ${user_id}`)]),
     ];
-    this.answerWhole(reset, lines.join('\n'));
+    this.printVerbatim(reset, lines.join('\n'));
   }
 }

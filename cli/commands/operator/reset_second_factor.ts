@@ -22,8 +22,8 @@ It is for a lost phone. Make sure who asks, before you hand the login code over.
     const { args, flags } = await this.parseLine(OperatorResetSecondFactor);
     const user_id = requireId('user', args.user_id);
     const reset = await this.change(flags, (fields) =>
-      this.ask('operator_reset_second_factor', { user_id, ...fields }),
+      this.rpc('operator_reset_second_factor', { user_id, ...fields }),
     );
-    this.answerWhole(reset, [`${user_id} has no authenticator app now.`, ...loginLines(user_id, reset)].join('\n'));
+    this.printVerbatim(reset, [`${user_id} has no authenticator app now.`, ...loginLines(user_id, reset)].join('\n'));
   }
 }

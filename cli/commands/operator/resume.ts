@@ -14,7 +14,7 @@ Its user logs in again on each computer, and resumes the links.`;
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorResume);
     const user_id = requireId('user', args.user_id);
-    const resumed = await this.change(flags, (fields) => this.ask('operator_resume', { user_id, ...fields }));
-    this.answerWhole(resumed, loginLines(user_id, resumed).join('\n'));
+    const resumed = await this.change(flags, (fields) => this.rpc('operator_resume', { user_id, ...fields }));
+    this.printVerbatim(resumed, loginLines(user_id, resumed).join('\n'));
   }
 }

@@ -18,7 +18,7 @@ export default class OperatorRevokeLink extends OperatorCommand {
     // A link's address is a secret, so the text is not repeated.
     if (!v.is(linkIdSchema, link_id))
       throw new MtError('NO_SUCH_LINK', "A link's id has 12 letters and digits", 'List them with: mt operator links');
-    await this.ask('operator_revoke_link', { link_id });
+    await this.rpc('operator_revoke_link', { link_id });
     this.done({ link_id }, `The link ${link_id} has ended.`);
   }
 }

@@ -2,7 +2,7 @@ import type { Health } from '../../../codec/tracker/health.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { READ_ERRORS } from '../../common/error-sets.ts';
 import { healthFacts } from '../../render/health.ts';
-import { facts } from '../../render/table.ts';
+import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime } from '../../render/units.ts';
 
 export default class OperatorStatus extends BaseCommand {
@@ -14,11 +14,11 @@ It has the warnings of mt server status, the disk, the certificate, the backup, 
 
   override async run(): Promise<void> {
     await this.parseLine(OperatorStatus);
-    const { trackers, server } = await this.ask('operator_status', {});
+    const { trackers, server } = await this.rpc('operator_status', {});
     const answering = trackers.filter(({ reachable }) => reachable).length;
     const total = trackers.filter(({ role }) => role !== 'removed').length;
-    this.answer({ trackers, server }, () =>
-      facts([
+    this.printResult({ trackers, server }, () =>
+      keyValueTable([
         ['trackers', `${answering} of ${total} answering`],
         ...(server ? serverFacts(server) : [['server', 'mt server does not run these trackers'] as const]),
       ]),

@@ -20,7 +20,7 @@ It does not override an owner who has declined.`;
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorStore);
     const group_id = requireId('group', args.group_id);
-    const answer = await this.change(flags, (fields) => this.ask('operator_store', { group_id, ...fields }));
+    const answer = await this.change(flags, (fields) => this.rpc('operator_store', { group_id, ...fields }));
     this.done(
       answer,
       answer.stored === 'on'

@@ -15,7 +15,7 @@ Its logins, transfers, app passwords, invitations, locks and links stop. The inv
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(OperatorSuspend);
     const user_id = requireId('user', args.user_id);
-    const plan = await this.change(flags, (fields) => this.ask('operator_suspend', { user_id, ...fields }));
+    const plan = await this.change(flags, (fields) => this.rpc('operator_suspend', { user_id, ...fields }));
     this.done(plan, [`Suspended ${user_id}.`, ...suspensionLines(plan)].join('\n'));
   }
 }

@@ -10,7 +10,7 @@ It stores nothing: mt second_factor on --password-stdin takes the secret. The se
 
   override async run(): Promise<void> {
     await this.parseLine(SecondFactorNew);
-    const made = await this.ask('new_second_factor', {});
-    this.answerWhole(made, `${made.secret}\n${made.uri}`);
+    const made = await this.rpc('new_second_factor', {});
+    this.printVerbatim(made, `${made.secret}\n${made.uri}`);
   }
 }

@@ -34,10 +34,10 @@ You are asked for your password, and for the app's code or a recovery code. If t
       fromStdin: flags['password-stdin'],
       noInput: flags['no-input'],
       signal: this.signal,
-      beforeAsking: () => this.ask('second_factor_status', {}),
+      beforeAsking: () => this.rpc('second_factor_status', {}),
     });
     await tryPassword(typed, (password) =>
-      this.withCode(flags.otp, (otp) => this.ask('second_factor_off', { password, otp: requireCodeLength(otp) })),
+      this.withCode(flags.otp, (otp) => this.rpc('second_factor_off', { password, otp: requireCodeLength(otp) })),
     );
     this.done({}, 'Your account has no authenticator app now. You can delete its entry in the app.');
   }

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { isMtError } from '../../../codec/errors.ts';
-import { unanswered } from '../../client/unanswered.ts';
+import { nullOnFailure } from '../../client/unanswered.ts';
 import { CHANGE_ERRORS } from '../../common/error-sets.ts';
 import { OtpCommand, QUESTIONS_MAX } from '../../common/otp-command.ts';
-import { describeOthers, othersIn } from '../../common/still-logged-in.ts';
+import { describeOtherLogins, otherLoggedInComputers } from '../../common/still-logged-in.ts';
 import { otpFlag, requireCodeLength } from '../../input/otp.ts';
 import {
   askLine,
@@ -47,10 +47,10 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(SecondFactorOn);
     const recovery_codes = await (flags['password-stdin'] ? this.#fromStdin(flags.otp) : this.#atTerminal(flags.otp));
-    const others = othersIn(await this.ask('list_computers', { group_id: null }).catch(unanswered));
+    const others = otherLoggedInComputers(await this.rpc('list_computers', { group_id: null }).catch(nullOnFailure));
     this.note('The app is set up. Save these recovery codes away from your phone. Each works once:');
-    this.answerWhole({ recovery_codes, still_logged_in: others }, recovery_codes.join('\n'));
-    for (const line of describeOthers(others)) this.note(line);
+    this.printVerbatim({ recovery_codes, still_logged_in: others }, recovery_codes.join('\n'));
+    for (const line of describeOtherLogins(others)) this.note(line);
   }
 
   async #fromStdin(otp: string | undefined): Promise<string[]> {
@@ -66,14 +66,14 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
     const { signal } = this;
     const noInput = this.globals['no-input'];
     requireTerminal('A password', noInput, `In a script, add --password-stdin, and write three lines: ${STDIN_LINES}.`);
-    const { app } = await this.ask('second_factor_status', {});
+    const { app } = await this.rpc('second_factor_status', {});
     // Without `askAgain`, since the loop below asks for the codes again too.
     const askPassword = async (): Promise<Password> => {
       const { text, former } = await readPassword('Your password: ', { fromStdin: false, noInput, signal });
       return { text, former };
     };
     let password = await askPassword();
-    const { secret, uri } = await this.ask('new_second_factor', {});
+    const { secret, uri } = await this.rpc('new_second_factor', {});
     print(process.stderr, 'Scan this with your authenticator app:');
     process.stderr.write(await qrCodeOf(uri));
     print(process.stderr, `Or type this key into it: ${secret.replaceAll(/.{4}(?!$)/g, '$& ')}`);
@@ -93,6 +93,6 @@ Your browsers are logged out, and WebDAV needs an app password from now on. Your
 
   async #turnOn(typed: Password, app: { secret: string; code: string; otp: string | undefined }): Promise<string[]> {
     for (const text of Object.values(app)) requireCodeLength(text);
-    return (await tryPassword(typed, (password) => this.ask('second_factor_on', { password, ...app }))).recovery_codes;
+    return (await tryPassword(typed, (password) => this.rpc('second_factor_on', { password, ...app }))).recovery_codes;
   }
 }

@@ -1,7 +1,7 @@
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { READ_ERRORS } from '../../common/error-sets.ts';
-import { facts } from '../../render/table.ts';
+import { keyValueTable } from '../../render/table.ts';
 
 export default class SecondFactorStatus extends BaseCommand {
   static override description = 'Shows whether you have an app, and how many recovery codes are left.';
@@ -10,9 +10,9 @@ export default class SecondFactorStatus extends BaseCommand {
 
   override async run(): Promise<void> {
     await this.parseLine(SecondFactorStatus);
-    const status = await this.ask('second_factor_status', {});
-    this.answer(status, () =>
-      facts([
+    const status = await this.rpc('second_factor_status', {});
+    this.printResult(status, () =>
+      keyValueTable([
         ['app', stateOf(status)],
         ...(status.app ? [['recovery codes', `${status.recovery_codes_left} left`] as const] : []),
         ['server', status.required ? 'requires a second factor' : 'does not require a second factor'],

@@ -23,6 +23,6 @@ export default class ServerRestore extends ServerCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ServerRestore);
     const { json, text } = await restoreServer(this.absolutePath(args.file), await this.daemon());
-    this.answerWhole(json, text);
+    this.printVerbatim(json, text);
   }
 }

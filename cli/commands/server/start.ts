@@ -5,32 +5,32 @@ import { termsQuestion } from '../../../codec/control/acme.ts';
 import { EXIT_OF, isMtError, MtError } from '../../../codec/errors.ts';
 import { homeDir } from '../../../codec/system/base/places.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
-import { requireTopPlace } from '../../../codec/system/files/top-folder.ts';
-import { PackageDirectory, requireIntact } from '../../../codec/system/packages/package-directory.ts';
-import { ownCluster, shouldMove } from '../../client/joining.ts';
-import { unanswered } from '../../client/unanswered.ts';
+import { requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
+import { PackageDirectory, requireIntactPackages } from '../../../codec/system/packages/package-directory.ts';
+import { ownCluster, shouldSwitchCluster } from '../../client/joining.ts';
+import { nullOnFailure } from '../../client/unanswered.ts';
 import { askYesOrNo } from '../../common/at-login.ts';
 import { ServerCommand } from '../../common/server-command.ts';
 import { askLine } from '../../input/passwords.ts';
 import {
-  AT_BOOT,
+  AT_BOOT_ADVICE,
   separateEntries,
   serverStartsAtLogin,
-  startServerAtLogin,
-  stopServerAtLogin,
+  enableServerAutostart,
+  disableServerAutostart,
 } from '../../server/at-login.ts';
 import { markBackupDirectory } from '../../server/backup-marker.ts';
 import { currentStatus } from '../../server/current-status.ts';
 import type { ServerOptions } from '../../server/documents.ts';
 import { requireSecondFactor } from '../../server/factor-policy.ts';
-import { areStored, hasDocument, storedOptions } from '../../server/files.ts';
+import { matchesStoredOptions, hasDocument, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
 import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
 import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
-import { alreadyRunning } from '../../server/socket.ts';
-import { type ProgramStatus, type ServerStatus, type ServerWarning, sentenceOf } from '../../server/status.ts';
+import { serverRunningError } from '../../server/socket.ts';
+import { type ProgramStatus, type ServerStatus, type ServerWarning, errorSentenceOf } from '../../server/status.ts';
 import { STORE_OFF } from '../../server/store.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
@@ -97,7 +97,7 @@ It returns when they are ready. The store keeps every team group. The first star
     const merged = mergeOptions(stored ?? {}, typed, unset);
     const running = await currentStatus();
     if (running) {
-      if ((atLogin === undefined && (!registration || foreground)) || !areStored(merged)) throw alreadyRunning(running);
+      if ((atLogin === undefined && (!registration || foreground)) || !matchesStoredOptions(merged)) throw serverRunningError(running);
       const lines = [`The server is already running (process ${running.pid}).`];
       if (registration) lines.push(await setRegistration(registration, this.signal));
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));
@@ -105,7 +105,7 @@ It returns when they are ready. The store keeps every team group. The first star
     }
     // A container or a service repeats its options at every boot.
     if (typeof typed.packages === 'string' && !(foreground && typed.packages === stored?.packages))
-      await requireIntact(new PackageDirectory(typed.packages));
+      await requireIntactPackages(new PackageDirectory(typed.packages));
     const options = await this.#withAgreement(merged);
     const isFirst = !hasDocument('last-start');
     // A container or a script repeats its options at every boot, also when the disk is not mounted.
@@ -140,17 +140,17 @@ It returns when they are ready. The store keeps every team group. The first star
     // The server runs, so nothing here makes the command fail.
     await this.#chooseAtLogin(atLogin, isFirst).catch((error: unknown) => {
       if (!isMtError(error)) throw error;
-      this.warning(`It will not start at login. ${sentenceOf(error)}`);
+      this.warning(`It will not start at login. ${errorSentenceOf(error)}`);
     });
   }
 
   #withStoreWarnings(status: ServerStatus): Promise<ServerStatus> {
-    return withStoreWarnings(status, { signal: this.signal, asksStore: false });
+    return withStoreWarnings(status, { signal: this.signal, queriesStore: false });
   }
 
   /** Checks and creates the store's directory. The store itself would only warn of a bad location. @throws MtError */
   async #makeStoreDirectory(path: string): Promise<void> {
-    requireTopPlace(path, await this.folderPaths(), homeDir(process.env));
+    requireTopFolderLocation(path, await this.folderPaths(), homeDir(process.env));
     try {
       mkdirSync(path, { recursive: true, mode: 0o700 });
       accessSync(path, constants.W_OK);
@@ -203,7 +203,7 @@ It returns when they are ready. The store keeps every team group. The first star
     if (wanted !== undefined) return this.note(this.#setAtLogin(wanted));
     if (serverStartsAtLogin()) return;
     const mayAsk = isFirst && this.canAsk && process.stdout.isTTY && !quiet;
-    if (mayAsk) this.note(`\nThe server can start whenever you log in. ${AT_BOOT}`);
+    if (mayAsk) this.note(`\nThe server can start whenever you log in. ${AT_BOOT_ADVICE}`);
     const isWanted = mayAsk && (await askYesOrNo('Start it whenever you log in? [Y/n]', this.signal));
     this.note(
       isWanted ? this.#setAtLogin(true) : 'To start it again after a reboot by itself: mt server start --at-login',
@@ -211,15 +211,15 @@ It returns when they are ready. The store keeps every team group. The first star
   }
 
   #setAtLogin(isWanted: boolean): string {
-    if (!isWanted) return stopServerAtLogin();
-    const { text, warning } = startServerAtLogin();
+    if (!isWanted) return disableServerAutostart();
+    const { text, warning } = enableServerAutostart();
     if (warning) this.warning(warning);
     return text;
   }
 
   async #warnOfDaemon(): Promise<void> {
-    const [daemon, cluster] = await Promise.all([this.ask('status', {}).catch(unanswered), ownCluster(process.env)]);
-    if (!daemon || !cluster || !shouldMove({ ...daemon, can_move: !daemon.can_move }, cluster)) return;
+    const [daemon, cluster] = await Promise.all([this.rpc('status', {}).catch(nullOnFailure), ownCluster(process.env)]);
+    if (!daemon || !cluster || !shouldSwitchCluster({ ...daemon, can_move: !daemon.can_move }, cluster)) return;
     this.warning(
       "Your daemon belongs to other trackers than this server's, so mt's commands do not reach this server. Run the server as another user, or invite from another computer.",
     );

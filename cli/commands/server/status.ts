@@ -4,17 +4,17 @@ import { orNull } from '../../../codec/or-null.ts';
 import { BaseCommand } from '../../common/base-command.ts';
 import { NO_AT_LOGIN } from '../../common/server-command.ts';
 import { healthFacts } from '../../render/health.ts';
-import { facts } from '../../render/table.ts';
+import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { currentStatus, furtherWarnings } from '../../server/current-status.ts';
 import { readDocument, serverDir, storedOptions } from '../../server/files.ts';
 import { fullFolderWarnings } from '../../server/full-folders.ts';
-import { measure } from '../../server/measures.ts';
+import { measureServer } from '../../server/measures.ts';
 import { flagsOf } from '../../server/messages.ts';
 import { offsiteHealth } from '../../server/offsite/health.ts';
 import { packageWarnings } from '../../server/packages.ts';
-import { type FullStatus, type ProgramStatus, type StoreStatus, sentenceOf } from '../../server/status.ts';
+import { type FullStatus, type ProgramStatus, type StoreStatus, errorSentenceOf } from '../../server/status.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand {
@@ -33,13 +33,13 @@ The exit number is 9 if a program has failed and is not restarted.`;
     const status = await currentStatus();
     if (status === null) {
       const failure = readDocument('failure');
-      const why = failure ? `. Its last start failed: ${sentenceOf(failure)}` : '';
+      const why = failure ? `. Its last start failed: ${errorSentenceOf(failure)}` : '';
       throw new MtError('DAEMON_UNREACHABLE', `No server is running${why}`, 'Start it with: mt server start');
     }
     const hasFailed = status.programs.some(({ state }) => state === 'failed');
     if (hasFailed) this.exitNumber = EXIT_OF.NEEDS_ATTENTION;
-    const stored = await withStoreWarnings(status, { signal: this.signal, asksStore: true });
-    const measured = measure(stored, Date.now());
+    const stored = await withStoreWarnings(status, { signal: this.signal, queriesStore: true });
+    const measured = measureServer(stored, Date.now());
     const ofCopies = offsiteHealth();
     const shown: FullStatus = {
       ...stored,
@@ -53,7 +53,7 @@ The exit number is 9 if a program has failed and is not restarted.`;
         ...(await fullFolderWarnings(status, () => this.client(), this.signal)),
       ],
     };
-    this.answer(
+    this.printResult(
       shown,
       () => `${statusText(shown)}${hasFailed ? '\nOnce it is repaired: mt server stop, then mt server start' : ''}`,
     );
@@ -69,7 +69,7 @@ function statusText(status: FullStatus): string {
   const last = last_backup_at === null ? 'none yet' : formatTime(last_backup_at);
   const schedule = backup_dir === null ? 'not automatic without --backup DIR' : `daily into ${backup_dir}`;
   const options = flagsOf(orNull(storedOptions) ?? {}).map(({ text }) => text);
-  return facts([
+  return keyValueTable([
     ['server', `${url ?? 'starting'}, process ${pid}`],
     ...programs.map((program) => [program.name, line(program)] as const),
     ['store', storeText(status.store)],

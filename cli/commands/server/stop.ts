@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../../common/base-command.ts';
-import { stopServerAtLogin } from '../../server/at-login.ts';
+import { disableServerAutostart } from '../../server/at-login.ts';
 import { readDocument } from '../../server/files.ts';
-import { askSupervisor } from '../../server/socket.ts';
+import { querySupervisor } from '../../server/socket.ts';
 import { PROGRAM_NAMES } from '../../server/status.ts';
 import { stopUnit } from '../../server/systemd.ts';
 
@@ -19,8 +19,8 @@ export default class ServerStop extends BaseCommand {
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ServerStop);
-    const atLogin = flags['at-login'] !== undefined ? `\n${stopServerAtLogin()}` : '';
-    const before = await askSupervisor('stop');
+    const atLogin = flags['at-login'] !== undefined ? `\n${disableServerAutostart()}` : '';
+    const before = await querySupervisor('stop');
     stopUnit();
     const stopped = { state: 'stopped', pid: null, message: null, version: null } as const;
     const programs = PROGRAM_NAMES.map((name, at) => ({

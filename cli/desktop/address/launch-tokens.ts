@@ -8,19 +8,19 @@ const TTL_MS = 60_000;
 
 export class LaunchTokens {
   /** Each token's expiry, by performance.now(). */
-  readonly #ends = new Map<string, number>();
+  readonly #expiries = new Map<string, number>();
 
   make(): string {
-    const word = randomBytes(24).toString('base64url');
-    this.#ends.set(word, performance.now() + TTL_MS);
-    return word;
+    const token = randomBytes(24).toString('base64url');
+    this.#expiries.set(token, performance.now() + TTL_MS);
+    return token;
   }
 
   /** Consumes a launch URL. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
-  take(word: string, from: Socket): boolean {
-    const end = this.#ends.get(word);
+  take(token: string, from: Socket): boolean {
+    const end = this.#expiries.get(token);
     if (end === undefined || !isFromOwnUser(from)) return false;
-    this.#ends.delete(word);
+    this.#expiries.delete(token);
     return performance.now() < end;
   }
 }

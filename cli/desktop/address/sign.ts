@@ -10,8 +10,8 @@ export function signAsServer(key: string, port: number, challenge: string): Prom
 }
 
 /** Returns the bearer token for one run of a server, given that run's random id. */
-export function signAsClient(key: string, life: string): Promise<string> {
-  return sign(key, `guest ${life}`);
+export function signAsClient(key: string, runId: string): Promise<string> {
+  return sign(key, `guest ${runId}`);
 }
 
 async function sign(key: string, text: string): Promise<string> {

@@ -1,6 +1,6 @@
 // A flat menu as the interface com.canonical.dbusmenu, from which a panel draws it.
 import { type DefinedInterface, defineInterface, Variant } from 'dbus-native';
-import type { Action, MenuItem } from './messages.ts';
+import type { MenuAction, MenuItem } from './messages.ts';
 
 const ROOT_ID = 0;
 
@@ -13,7 +13,7 @@ export class DbusMenu {
   #lastId = ROOT_ID;
   #revision = 0;
 
-  constructor(onAction: (action: Action) => void) {
+  constructor(onAction: (action: MenuAction) => void) {
     const onEvent = (id: number, event: string): void => {
       const action = this.#items.get(id)?.action;
       if (action && event === 'clicked') onAction(action);

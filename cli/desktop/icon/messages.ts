@@ -1,19 +1,19 @@
 // The messages between the page's process and the part that shows the icon: a worker thread on Windows, an object on Linux.
 
-export type Shape = 'check' | 'arrows' | 'pause' | 'slash' | 'warning' | 'cross' | 'logo';
+export type IconShape = 'check' | 'arrows' | 'pause' | 'slash' | 'warning' | 'cross' | 'logo';
 
 /** Everything that a menu can do. Other changes need a click on the page. */
-export type Action =
+export type MenuAction =
   | { readonly kind: 'open_page' | 'quit' }
   | { readonly kind: 'open_folder'; readonly path: string }
   | { readonly kind: 'open_url'; readonly url: string }
   | { readonly kind: 'pause' | 'resume'; readonly groupIds: readonly string[] };
 
 /** null is a separator. An item without an action is disabled. */
-export type MenuItem = { readonly label: string; readonly action?: Action } | null;
+export type MenuItem = { readonly label: string; readonly action?: MenuAction } | null;
 
 export interface IconView {
-  readonly shape: Shape;
+  readonly shape: IconShape;
   readonly text: string;
   readonly menu: readonly MenuItem[];
 }
@@ -28,7 +28,7 @@ export type FromIcon =
   | { readonly type: 'notified'; readonly id: number; readonly isDelivered: boolean }
   /** The user is back after this long, and may have missed the notifications. */
   | { readonly type: 'returned'; readonly awayMs: number }
-  | { readonly type: 'action'; readonly action: Action };
+  | { readonly type: 'action'; readonly action: MenuAction };
 
 export interface IconOwner {
   onMessage(message: FromIcon): void;

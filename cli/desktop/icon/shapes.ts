@@ -1,6 +1,6 @@
 // Draws the icons at any size. Each state has its own shape, so that none depends on colour, and its own background,
 // so that it shows on light and dark panels.
-import type { Shape } from './messages.ts';
+import type { IconShape } from './messages.ts';
 
 /** Whether a point is inside, on a grid of 32 by 32. */
 type Region = (x: number, y: number) => boolean;
@@ -22,27 +22,27 @@ const octagon: Region = (x, y) => tile(x, y) && Math.abs(x - 16) + Math.abs(y - 
 const triangle: Region = (x, y) => y < 30 && Math.abs(x - 16) < y * 0.53;
 const arrow: Region = (x, y) => (y < 14 && ring(x, y)) || (y < 15 && x < 26.5 && x + y > 33);
 
-const DRAWINGS: Readonly<Record<Shape, { back: Region; colour: Colour; marks: Region[]; ink?: Colour }>> = {
-  check: { back: tile, colour: BLUE, marks: [line([9, 17], [14, 22]), line([14, 22], [23, 11])] },
-  arrows: { back: disc, colour: BLUE, marks: [arrow, (x, y) => arrow(GRID - x, GRID - y)] },
-  pause: { back: tile, colour: GREY, marks: [line([12, 10], [12, 22]), line([20, 10], [20, 22])] },
-  slash: { back: disc, colour: GREY, marks: [ring, line([11, 21], [21, 11], 1.5)] },
+const DRAWINGS: Readonly<Record<IconShape, { back: Region; colour: Colour; strokes: Region[]; ink?: Colour }>> = {
+  check: { back: tile, colour: BLUE, strokes: [line([9, 17], [14, 22]), line([14, 22], [23, 11])] },
+  arrows: { back: disc, colour: BLUE, strokes: [arrow, (x, y) => arrow(GRID - x, GRID - y)] },
+  pause: { back: tile, colour: GREY, strokes: [line([12, 10], [12, 22]), line([20, 10], [20, 22])] },
+  slash: { back: disc, colour: GREY, strokes: [ring, line([11, 21], [21, 11], 1.5)] },
   warning: {
     back: triangle,
     colour: [245, 170, 20],
-    marks: [line([16, 12], [16, 19]), square([16, 25], 2, 2)],
+    strokes: [line([16, 12], [16, 19]), square([16, 25], 2, 2)],
     ink: [0, 0, 0],
   },
-  cross: { back: octagon, colour: [210, 45, 45], marks: [line([11, 11], [21, 21]), line([11, 21], [21, 11])] },
-  logo: { back: tile, colour: BLUE, marks: [11, 21].flatMap((x) => [11, 21].map((y) => square([x, y], 4, 2))) },
+  cross: { back: octagon, colour: [210, 45, 45], strokes: [line([11, 11], [21, 21]), line([11, 21], [21, 11])] },
+  logo: { back: tile, colour: BLUE, strokes: [11, 21].flatMap((x) => [11, 21].map((y) => square([x, y], 4, 2))) },
 };
 
 /**
  * Renders an icon.
  * @returns the rows from the top, with the bytes alpha, red, green and blue for each pixel, not premultiplied.
  */
-export function drawArgb(shape: Shape, size: number): Buffer {
-  const { back, colour, marks, ink = WHITE } = DRAWINGS[shape];
+export function drawArgb(shape: IconShape, size: number): Buffer {
+  const { back, colour, strokes, ink = WHITE } = DRAWINGS[shape];
   const pixels = Buffer.alloc(size * size * 4);
   const onGrid = (pixel: number, sample: number): number => ((pixel + (sample + 0.5) / SAMPLES) * GRID) / size;
   for (let at = 0; at < size * size; at++) {
@@ -53,7 +53,7 @@ export function drawArgb(shape: Shape, size: number): Buffer {
       const y = onGrid(Math.floor(at / size), Math.floor(sample / SAMPLES));
       if (!back(x, y)) continue;
       covered++;
-      if (marks.some((mark) => mark(x, y))) inked++;
+      if (strokes.some((stroke) => stroke(x, y))) inked++;
     }
     if (covered === 0) continue;
     const mixed = colour.map((value, channel) => value + ((ink[channel]! - value) * inked) / covered);

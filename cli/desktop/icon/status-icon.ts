@@ -11,7 +11,7 @@ import { notify, showAlert } from '../../../codec/system/desktop/desktop.ts';
 import { sessionBusAddress } from '../../../codec/system/desktop/session.ts';
 import { startThread } from '../../../codec/system/process/thread.ts';
 import type * as Linux from './linux-icon.ts';
-import type { Action, FromIcon, IconOwner, IconView, ToIcon } from './messages.ts';
+import type { MenuAction, FromIcon, IconOwner, IconView, ToIcon } from './messages.ts';
 
 const RESTART_BACKOFF = { minMs: 10_000, maxMs: 600_000 };
 
@@ -22,7 +22,7 @@ interface Icon {
 export class StatusIcon {
   /** Whether a panel has accepted the icon. */
   isShown = false;
-  readonly #onAction: (action: Action) => void;
+  readonly #onAction: (action: MenuAction) => void;
   readonly #onReturn: (awayMs: number) => void;
   #icon: Icon | null = null;
   #onEnded = (): void => {};
@@ -33,7 +33,7 @@ export class StatusIcon {
   readonly #pending = new Map<number, string>();
   #lastId = 0;
 
-  constructor(onAction: (action: Action) => void, onReturn: (awayMs: number) => void) {
+  constructor(onAction: (action: MenuAction) => void, onReturn: (awayMs: number) => void) {
     this.#onAction = onAction;
     this.#onReturn = onReturn;
   }

@@ -1,7 +1,7 @@
 // The icon and the notifications on Windows. This thread runs a window's message loop instead of Node's event loop, so it
 // reads its port on a window timer, which also fires while the menu is open.
 import { parentPort, receiveMessageOnPort, threadId, workerData } from 'node:worker_threads';
-import type { FromIcon, IconView, Shape, ToIcon } from './messages.ts';
+import type { FromIcon, IconView, IconShape, ToIcon } from './messages.ts';
 import { drawArgb } from './shapes.ts';
 import {
   api,
@@ -32,7 +32,7 @@ let isShown = false;
 let isClosed = false;
 let lastInputTick = -1;
 let presentAtMs = Date.now();
-const icons = new Map<Shape, Handle>();
+const icons = new Map<IconShape, Handle>();
 const post = (message: FromIcon): void => parentPort!.postMessage(message);
 
 const window = createHiddenWindow(`${TITLE}-${threadId}`, (target, message, wParam, lParam) => {
@@ -127,7 +127,7 @@ function openMenu(): void {
   if (action) post({ type: 'action', action });
 }
 
-function iconOf(shape: Shape): Handle {
+function iconOf(shape: IconShape): Handle {
   if (!icons.has(shape)) {
     const mask = Buffer.alloc((SIZE * SIZE) / 8);
     icons.set(shape, api.createIcon(0, SIZE, SIZE, 1, 32, mask, drawArgb(shape, SIZE).swap32()));

@@ -9,7 +9,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { configDir, programDir, stateDir } from '../../../codec/system/base/places.ts';
 import {
-  autostartPlace,
+  autostartLocation,
   hasAutostart,
   removeAutostart,
   repointAutostart,
@@ -22,12 +22,12 @@ import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import { VERSION } from '../../client/version.ts';
 import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
 import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';
-import { copiedMt, findLayout, type Layout, versionOf } from './layout.ts';
+import { installedMtPath, findLayout, type InstallLayout, programVersionOf } from './layout.ts';
 import { addMenus, removeMenus } from './menus.ts';
 import { isSameProgram, removeProgram, removeTemporaries, stageProgram, swapIn } from './program-files.ts';
-import { type Context, findRunning, type Running, runProgram, startAgain, stopRunning } from './running.ts';
+import { type InstallContext, findRunning, type RunningPrograms, runProgram, restartPrograms, stopRunning } from './running.ts';
 
-export interface Installed {
+export interface InstallResult {
   readonly path: string;
   readonly version: string;
   /** The version that ran or was installed before; null if nothing was replaced. */
@@ -38,13 +38,13 @@ export interface Installed {
  * Installs this program, and restarts a daemon of the version that it replaces.
  * @throws MtError VERSION_CONFLICT, NEEDS_ATTENTION, INTEGRITY, DISK_FULL, PERMISSION; or the new daemon's start error.
  */
-export async function install(context: Context): Promise<Installed> {
+export async function install(context: InstallContext): Promise<InstallResult> {
   const layout = findLayout();
   const { copy, program, path } = layout;
   using _lock = await lockInstallation(context.signal);
   const running = await findRunning(context);
-  const copied = await versionOf(copiedMt());
-  const packaged = copy && SYSTEM === 'linux' ? await versionOf(DEBIAN_EXECUTABLE) : null;
+  const copied = await programVersionOf(installedMtPath());
+  const packaged = copy && SYSTEM === 'linux' ? await programVersionOf(DEBIAN_EXECUTABLE) : null;
   refuseDowngrade([running.daemon?.version, copied, packaged]);
   const wanted = copy && !isSameProgram(copy.source, copy.target) ? copy : null;
   const replaces = wanted !== null || (running.daemon !== null && running.daemon.version !== VERSION);
@@ -58,7 +58,7 @@ export async function install(context: Context): Promise<Installed> {
       );
     const units = await addEntries(layout, context);
     if (replaces) {
-      await startAgain(running, { program, units, socket: context.socket }).catch(
+      await restartPrograms(running, { program, units, socket: context.socket }).catch(
         failWith(path, `Version ${VERSION} is installed, but does not sync yet.`),
       );
     }
@@ -72,7 +72,7 @@ export async function install(context: Context): Promise<Installed> {
  * Installs the program and opens the page, for a double-click. A server's computer and a package's menu entry get the
  * page even if nothing can be installed.
  */
-export async function installAndOpen(context: Context): Promise<Installed> {
+export async function installAndOpen(context: InstallContext): Promise<InstallResult> {
   const { copy, program } = findLayout();
   const open = (mt: readonly string[]): Promise<void> =>
     runProgram(mt, ['web', '--desktop', '--socket', context.socket]);
@@ -93,19 +93,19 @@ export async function installAndOpen(context: Context): Promise<Installed> {
  * Stops the program, and removes it with its menu and login entries. The data stays.
  * @throws MtError NEEDS_ATTENTION, PERMISSION
  */
-export async function uninstall(context: Context): Promise<{ removed: string[]; kept: string[] }> {
+export async function uninstall(context: InstallContext): Promise<{ removed: string[]; kept: string[] }> {
   const { env } = process;
   const layout = findLayout();
   using _lock = await lockInstallation(context.signal);
   await stopRunning(await findRunning(context), context);
-  const program = SYSTEM === 'macos' ? programDir(env) : copiedMt();
+  const program = SYSTEM === 'macos' ? programDir(env) : installedMtPath();
   const hasCopy = existsSync(program);
   const entry = loginEntryName(context.socket);
-  const removed = hasAutostart(entry, env) ? [autostartPlace(entry, env)] : [];
+  const removed = hasAutostart(entry, env) ? [autostartLocation(entry, env)] : [];
   if (removed.length > 0) orNull(() => writeFileSync(removedEntryMarker(context.socket), ''));
   const atLogin = stopAtLogin(context.socket);
   if (hasAutostart(PACKAGED_UNIT, env)) context.warn(atLogin);
-  if (hasCopy && layout.copy && removeAutostart(SERVER_ENTRY, env)) removed.push(autostartPlace(SERVER_ENTRY, env));
+  if (hasCopy && layout.copy && removeAutostart(SERVER_ENTRY, env)) removed.push(autostartLocation(SERVER_ENTRY, env));
   try {
     removed.push(...(await removeMenus(layout)));
     if (hasCopy) removeProgram(program);
@@ -122,7 +122,7 @@ export async function uninstall(context: Context): Promise<{ removed: string[]; 
  * Restores the login entry that `uninstall` removed. A reinstalled program is still logged in and skips the set-up, so
  * it would otherwise stop syncing at the next restart.
  */
-async function restoreLoginEntry(program: readonly string[], { socket, warn }: Context): Promise<void> {
+async function restoreLoginEntry(program: readonly string[], { socket, warn }: InstallContext): Promise<void> {
   const marker = removedEntryMarker(socket);
   if (!existsSync(marker)) return;
   try {
@@ -149,7 +149,7 @@ function refuseDowngrade(versions: readonly (string | null | undefined)[]): void
 }
 
 /** Swaps in the new program, and then stops the old daemon. In this order, a failure needs no restart. */
-async function replace(copy: Layout['copy'], running: Running, context: Context): Promise<void> {
+async function replace(copy: InstallLayout['copy'], running: RunningPrograms, context: InstallContext): Promise<void> {
   const undo = copy && swapIn(await stageProgram(copy.source, copy.target), copy.target);
   try {
     await stopRunning(running, context);
@@ -163,7 +163,7 @@ async function replace(copy: Layout['copy'], running: Running, context: Context)
  * Adds the menu entries, and repoints the login entries. Syncing works without them, so a failure is a warning.
  * @returns the login entries that start this program.
  */
-async function addEntries(layout: Layout, { socket, warn }: Context): Promise<string[]> {
+async function addEntries(layout: InstallLayout, { socket, warn }: InstallContext): Promise<string[]> {
   const onError = (error: unknown): void =>
     warn(`${toMtError(fileError(error, 'A menu entry cannot be written')).message}.`);
   await addMenus(layout).catch(onError);

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { IS_SINGLE } from '../../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
 import { programDir } from '../../../codec/system/base/places.ts';
 import { thisProgram } from '../../../codec/system/desktop/autostart.ts';
 import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
@@ -11,7 +11,7 @@ import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts
 /** The timeout of `mt --version`. A virus scanner reads all of a new program before its first start. */
 const START_MS_MAX = 120_000;
 
-export interface Layout {
+export interface InstallLayout {
   /** The single executable, or the directory of the macOS archive; null if apt or npm owns the program. */
   readonly copy: { readonly source: string; readonly target: string } | null;
   /** The installed executable and, unless it is the single one, its script. */
@@ -20,13 +20,13 @@ export interface Layout {
   readonly path: string;
 }
 
-export function findLayout(): Layout {
-  const path = copiedMt();
-  if (IS_SINGLE && process.execPath !== DEBIAN_EXECUTABLE) {
+export function findLayout(): InstallLayout {
+  const path = installedMtPath();
+  if (IS_SINGLE_EXECUTABLE && process.execPath !== DEBIAN_EXECUTABLE) {
     return { copy: { source: process.execPath, target: path }, program: [path], path };
   }
   // Only the archive has Node at the top of the package.
-  if (!IS_SINGLE && dirname(process.execPath) === packageRoot()) {
+  if (!IS_SINGLE_EXECUTABLE && dirname(process.execPath) === packageRoot()) {
     const target = dirname(path);
     const program = [join(target, 'node'), join(target, 'cli', 'bin', 'mt.cjs')];
     return { copy: { source: packageRoot(), target }, program, path };
@@ -35,7 +35,7 @@ export function findLayout(): Layout {
 }
 
 /** Returns the path at which a download installs `mt` for this user. It may not exist. */
-export function copiedMt(): string {
+export function installedMtPath(): string {
   return join(programDir(process.env), SYSTEM === 'windows' ? 'mt.exe' : 'mt');
 }
 
@@ -45,7 +45,7 @@ export function packageRoot(): string {
 }
 
 /** Runs `mt --version` at this path. @returns the version; null unless the file is an `mt` that starts. */
-export function versionOf(path: string): Promise<string | null> {
+export function programVersionOf(path: string): Promise<string | null> {
   return new Promise<string | null>((resolve) => {
     execFile(path, ['--version'], { timeout: START_MS_MAX, windowsHide: true }, (_, stdout) =>
       resolve(/^mt (\d+\.\d+\.\d+)\s*$/.exec(stdout)?.[1] ?? null),

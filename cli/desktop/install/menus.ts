@@ -16,7 +16,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { IS_SINGLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { dataHome, homeDir, programDir } from '../../../codec/system/base/places.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import {
@@ -30,15 +30,15 @@ import {
 } from '../../../codec/system/desktop/menu-formats.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { VERSION } from '../../client/version.ts';
-import { copiedMt, type Layout, packageRoot, versionOf } from './layout.ts';
+import { installedMtPath, type InstallLayout, packageRoot, programVersionOf } from './layout.ts';
 import { removeProgram, swapIn, temporaryBeside } from './program-files.ts';
 
 /** The size above which a file may be the single executable. Node alone is larger, and a wrapper script is smaller. */
 const SINGLE_BYTES_MIN = 50_000_000;
 
 /** Writes the menu entries, the licences and the `mt` symlink. @throws MtError, or the system's error. */
-export async function addMenus(layout: Layout): Promise<void> {
-  if (IS_SINGLE && layout.copy) writeFileSync(licencesPath(), readOwnFile('licences.txt', ''));
+export async function addMenus(layout: InstallLayout): Promise<void> {
+  if (IS_SINGLE_EXECUTABLE && layout.copy) writeFileSync(licencesPath(), readOwnFile('licences.txt', ''));
   if (SYSTEM === 'windows') return await addLauncher();
   for (const [path, text] of menuFiles(layout)) {
     if (orNull(() => readFileSync(path, 'utf8')) === text) continue;
@@ -46,11 +46,11 @@ export async function addMenus(layout: Layout): Promise<void> {
     // Dolphin, too, runs only an entry that is executable.
     replaceFileSync(path, text, { mode: /\.(svg|plist)$/.test(path) ? 0o644 : 0o755 });
   }
-  if (layout.copy) await linkCommand();
+  if (layout.copy) await symlinkCommand();
 }
 
 /** Removes what `addMenus` wrote. @returns the removed paths. */
-export async function removeMenus(layout: Layout): Promise<string[]> {
+export async function removeMenus(layout: InstallLayout): Promise<string[]> {
   if (SYSTEM === 'windows' && existsSync(launcherPath())) await runLauncher('--unregister');
   const paths = {
     linux: () => [...menuFiles(layout).map(([path]) => path), licencesPath()],
@@ -60,19 +60,19 @@ export async function removeMenus(layout: Layout): Promise<string[]> {
     [SYSTEM]()
     .filter(existsSync);
   for (const path of paths) removeProgram(path);
-  if (orNull(() => readlinkSync(commandPath())) !== copiedMt()) return paths;
+  if (orNull(() => readlinkSync(commandPath())) !== installedMtPath()) return paths;
   rmSync(commandPath());
   return [...paths, commandPath()];
 }
 
-function menuFiles({ copy, program }: Layout): [path: string, text: string][] {
+function menuFiles({ copy, program }: InstallLayout): [path: string, text: string][] {
   // apt and npm restart nothing, so there the entry replaces a daemon of an earlier version.
   const args = copy ? ['web', '--desktop'] : INSTALL_AND_OPEN;
   if (SYSTEM === 'macos') {
     const files = Object.entries(macApplication([...program, ...args]));
     return files.map(([name, text]) => [join(applicationPath(), 'Contents', name), text]);
   }
-  const icon = readOwnFile('web/icon.svg', IS_SINGLE ? '' : join(packageRoot(), 'dist', 'web', 'icon.svg'));
+  const icon = readOwnFile('web/icon.svg', IS_SINGLE_EXECUTABLE ? '' : join(packageRoot(), 'dist', 'web', 'icon.svg'));
   const data = dataHome(process.env);
   return [
     [join(data, 'icons/hicolor/scalable/apps/mini-torrent.svg'), icon.toString()],
@@ -85,22 +85,22 @@ function menuFiles({ copy, program }: Layout): [path: string, text: string][] {
 /**
  * Symlinks ~/.local/bin/mt to the installed program. It replaces only our own executable of this or an earlier release.
  */
-async function linkCommand(): Promise<void> {
+async function symlinkCommand(): Promise<void> {
   const path = commandPath();
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found) {
     const isSingle = found.isFile() && readFileSync(path).includes('mini-torrent') && found.size > SINGLE_BYTES_MIN;
-    const version = isSingle ? await versionOf(path) : null;
+    const version = isSingle ? await programVersionOf(path) : null;
     if (version === null || isNewerVersion(version, VERSION)) return;
   }
   mkdirSync(dirname(path), { recursive: true });
-  const link = temporaryBeside(path);
-  symlinkSync(copiedMt(), link);
-  renameSync(link, path);
+  const symlink = temporaryBeside(path);
+  symlinkSync(installedMtPath(), symlink);
+  renameSync(symlink, path);
 }
 
 async function addLauncher(): Promise<void> {
-  const launcher = IS_SINGLE ? orNull(() => readOwnFile(LAUNCHER_NAME, '')) : null;
+  const launcher = IS_SINGLE_EXECUTABLE ? orNull(() => readOwnFile(LAUNCHER_NAME, '')) : null;
   if (launcher === null) {
     throw new MtError('PATH_NOT_FOUND', 'This build has no launcher, so the Start menu and Explorer got no entry');
   }

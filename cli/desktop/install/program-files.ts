@@ -17,13 +17,13 @@ import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { IS_SINGLE } from '../../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
-import { renamePatiently } from '../../../codec/system/files/rename-patiently.ts';
+import { renameWithRetry } from '../../../codec/system/files/rename-patiently.ts';
 import { isSealed } from '../../../codec/system/packages/seal.ts';
 import { VERSION } from '../../client/version.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { versionOf } from './layout.ts';
+import { programVersionOf } from './layout.ts';
 
 /** What the copy leaves free, so that the new daemon can start and convert its data. */
 const SPARE_BYTES = 32 * 2 ** 20;
@@ -41,13 +41,13 @@ export function isSameProgram(source: string, target: string): boolean {
  */
 export async function stageProgram(source: string, target: string): Promise<string> {
   // The installer, the zip archive and the line for macOS have checked their own contents.
-  if (IS_SINGLE && SYSTEM === 'linux' && !isSealed(readFileSync(source))) {
+  if (IS_SINGLE_EXECUTABLE && SYSTEM === 'linux' && !isSealed(readFileSync(source))) {
     throw new MtError('INTEGRITY', 'This download of mini-torrent is damaged', 'Download it again.');
   }
   const directory = dirname(target);
   mkdirSync(directory, { recursive: true });
   const files = filesOf(source).map((name) => ({ name, stat: statSync(join(source, name)) }));
-  requireRoom(
+  requireFreeSpace(
     directory,
     files.reduce((sum, { stat }) => sum + stat.size, SPARE_BYTES),
   );
@@ -60,7 +60,7 @@ export async function stageProgram(source: string, target: string): Promise<stri
   if (!isSameProgram(source, staged)) {
     throw new MtError('INTEGRITY', `The copy in ${directory} differs from the download`, 'Check that disk.');
   }
-  if ((await versionOf(IS_SINGLE ? staged : join(staged, 'mt'))) !== VERSION) {
+  if ((await programVersionOf(IS_SINGLE_EXECUTABLE ? staged : join(staged, 'mt'))) !== VERSION) {
     const advice = 'Ask your administrator whether programs may run from there.';
     throw new MtError('PERMISSION', `mini-torrent does not start from ${directory}`, advice);
   }
@@ -74,13 +74,13 @@ export async function stageProgram(source: string, target: string): Promise<stri
  */
 export function swapIn(staged: string, target: string): () => void {
   const aside = existsSync(target) ? temporaryBeside(target) : null;
-  if (aside !== null) renamePatiently(target, aside);
+  if (aside !== null) renameWithRetry(target, aside);
   const undo = (): void => {
-    if (!existsSync(staged)) orNull(() => renamePatiently(target, staged));
-    if (aside !== null) renamePatiently(aside, target);
+    if (!existsSync(staged)) orNull(() => renameWithRetry(target, staged));
+    if (aside !== null) renameWithRetry(aside, target);
   };
   try {
-    renamePatiently(staged, target);
+    renameWithRetry(staged, target);
     syncDirectorySync(dirname(target));
   } catch (error) {
     undo();
@@ -111,7 +111,7 @@ export function removeProgram(path: string): void {
   }
 }
 
-function requireRoom(directory: string, neededBytes: number): void {
+function requireFreeSpace(directory: string, neededBytes: number): void {
   const { bavail, bsize, blocks } = statfsSync(directory);
   // Some network file systems report no size.
   if (blocks === 0 || bavail * bsize >= neededBytes) return;

@@ -11,43 +11,43 @@ import { homeDir } from '../../../codec/system/base/places.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import { userUnitOf } from '../../../codec/system/process/processes.ts';
 import { ControlClient } from '../../client/control-client.ts';
-import { endOldDaemon } from '../../client/daemon-process.ts';
-import { askSupervisor } from '../../server/socket.ts';
-import { endPage, isOpen, type KeptPage, readKept } from '../address/always.ts';
+import { stopOldDaemon } from '../../client/daemon-process.ts';
+import { querySupervisor } from '../../server/socket.ts';
+import { stopPage, isPageRunning, type PermanentPage, readPermanentPage } from '../address/always.ts';
 
 /** The timeout of a stop. A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;
 const POLL_MS = 50;
 
-export interface Context {
+export interface InstallContext {
   readonly socket: string;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly warn: (sentence: string) => void;
 }
 
-export interface Running {
+export interface RunningPrograms {
   readonly daemon: { readonly pid: number; readonly version: string; readonly unit: string | null } | null;
-  readonly page: KeptPage | null;
+  readonly page: PermanentPage | null;
 }
 
 /**
  * Finds the running daemon and page.
  * @throws MtError NEEDS_ATTENTION while a server runs; DAEMON_UNREACHABLE if the daemon is frozen.
  */
-export async function findRunning(context: Context): Promise<Running> {
-  if (await askSupervisor()) {
+export async function findRunning(context: InstallContext): Promise<RunningPrograms> {
+  if (await querySupervisor()) {
     throw new MtError(
       'NEEDS_ATTENTION',
       "This computer runs the team's server, so nothing was changed",
       'Stop it first with: mt server stop',
     );
   }
-  const kept = readKept(context.socket);
+  const kept = readPermanentPage(context.socket);
   const status = await withDaemon(context, (client) => client.call('status', {}, context));
   return {
     daemon: status && { pid: status.pid, version: status.version, unit: userUnitOf(status.pid) },
-    page: kept?.withDaemon && (await isOpen(kept)) ? kept : null,
+    page: kept?.withDaemon && (await isPageRunning(kept)) ? kept : null,
   };
 }
 
@@ -55,17 +55,17 @@ export async function findRunning(context: Context): Promise<Running> {
  * Stops the daemon and then the page, which can thus still warn if the daemon's stop fails.
  * @throws MtError TIMEOUT, INTERRUPTED
  */
-export async function stopRunning({ daemon, page }: Running, context: Context): Promise<void> {
+export async function stopRunning({ daemon, page }: RunningPrograms, context: InstallContext): Promise<void> {
   if (daemon) {
     await withDaemon(context, (client) => client.stopDaemon({ ...context, timeoutMs: STOP_MS_MAX })).catch((error) => {
       if (!isMtError(error, 'PROTOCOL')) throw error;
-      return endOldDaemon(daemon.pid, STOP_MS_MAX);
+      return stopOldDaemon(daemon.pid, STOP_MS_MAX);
     });
   }
   if (!page) return;
-  await endPage(page);
+  await stopPage(page);
   const deadlineMs = performance.now() + STOP_MS_MAX;
-  while ((await isOpen(page)) && performance.now() < deadlineMs) await sleep(POLL_MS);
+  while ((await isPageRunning(page)) && performance.now() < deadlineMs) await sleep(POLL_MS);
 }
 
 /**
@@ -73,15 +73,15 @@ export async function stopRunning({ daemon, page }: Running, context: Context): 
  * @param units the systemd units that start `program`. A daemon that ran in such a unit returns to it, so that systemd
  * restarts it after a crash.
  */
-export async function startAgain(
-  { daemon, page }: Running,
+export async function restartPrograms(
+  { daemon, page }: RunningPrograms,
   { program, units, socket }: { program: readonly string[]; units: readonly string[]; socket: string },
 ): Promise<void> {
   if (daemon?.unit && units.includes(daemon.unit)) await runTool('systemctl', ['--user', 'restart', daemon.unit]);
   try {
     if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]);
   } finally {
-    if (page && !(await isOpen(page))) await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
+    if (page && !(await isPageRunning(page))) await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
   }
 }
 
@@ -98,13 +98,13 @@ export async function runProgram([executable, ...script]: readonly string[], wor
   const output = text(child.stdout);
   const [code] = await once(child, 'exit');
   if (code === 0) return;
-  const said = await output;
-  const error = orNull(() => v.parse(errorWireSchema, JSON.parse(said).error));
+  const printed = await output;
+  const error = orNull(() => v.parse(errorWireSchema, JSON.parse(printed).error));
   throw error ? MtError.fromWire(error) : new MtError('INTERNAL', `mt ${words[0]} ended with ${code ?? 'a signal'}`);
 }
 
 /** Runs `work` with a connection to the daemon. @returns null if no daemon runs. */
-async function withDaemon<T>(context: Context, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
+async function withDaemon<T>(context: InstallContext, work: (client: ControlClient) => Promise<T>): Promise<T | null> {
   const client = await ControlClient.open(context.socket, context).catch((error: unknown) => {
     // A frozen daemon has the same code, and would go on running the old version.
     if (isMtError(error) && hasCause(error.reason, 'not_running')) return null;

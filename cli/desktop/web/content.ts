@@ -22,13 +22,13 @@ export async function findEntry(
 ): Promise<{ groupId: string; entry: EntryRow; isOffline: boolean }> {
   const { group_id, path } = v.parse(entrySchema, request);
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-  const { entries, is_offline } = await daemon.ask('list_entries', { group_id, ...query }, { signal });
+  const { entries, is_offline } = await daemon.rpc('list_entries', { group_id, ...query }, { signal });
   if (entries[0]) return { groupId: group_id, entry: entries[0], isOffline: is_offline };
   throw new MtError('PATH_NOT_FOUND', `${path} is no longer in ${group_id}`);
 }
 
 /** Returns the absolute local path of a group's entry. @throws MtError PATH_NOT_FOUND */
-export async function locate(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
+export async function localPathOfEntry(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
   const { path, local_path } = (await findEntry(request, daemon, signal)).entry;
   if (local_path) return local_path;
   throw new MtError('PATH_NOT_FOUND', `${path} is not on this computer`, 'Download it first.');

@@ -50,7 +50,7 @@ export async function receivePart(part: DroppedPart, daemon: DaemonClient): Prom
     const options = offset === 0 ? { flags: 'wx' } : { flags: 'r+', start: offset };
     if (content) await pipeline(content, createWriteStream(target, options));
     if (mtimeMs !== null) await utimes(target, new Date(), new Date(mtimeMs));
-    expect(batch, folder, daemon);
+    scheduleDiscard(batch, folder, daemon);
   } catch (cause) {
     await rm(folder, { recursive: true, force: true });
     if (isOutOfSpace(cause)) {
@@ -74,20 +74,20 @@ interface Batch {
 const batches = new Map<string, Batch>();
 
 /** Schedules the batch to be discarded unless the page continues soon, since its tab may have been closed. */
-function expect(batch: string, path: string, daemon: DaemonClient): void {
+function scheduleDiscard(batch: string, path: string, daemon: DaemonClient): void {
   clearTimeout(batches.get(batch)?.timer);
-  const timer = setTimeout(() => void discard(batch, daemon).catch(() => {}), IDLE_MS_MAX).unref();
+  const timer = setTimeout(() => void discardBatch(batch, daemon).catch(() => {}), IDLE_MS_MAX).unref();
   batches.set(batch, { path, timer });
 }
 
 /** Removes the copy, unless the daemon shared it before the user cancelled. */
-export async function discard(batch: string, daemon: DaemonClient): Promise<void> {
+export async function discardBatch(batch: string, daemon: DaemonClient): Promise<void> {
   const found = batches.get(batch);
   if (!found) return;
   clearTimeout(found.timer);
   batches.delete(batch);
   if (found.path !== incoming(batch)) {
-    const { shares } = await daemon.ask('show_shares', {}, { signal: new AbortController().signal });
+    const { shares } = await daemon.rpc('show_shares', {}, { signal: new AbortController().signal });
     if (shares.some(({ path }) => path === found.path)) return;
   }
   await rm(found.path, { recursive: true, force: true });
@@ -124,11 +124,11 @@ export async function shareReceived(
   const path = known.path === incoming(batch) ? await place(batch, name, upload.group_id) : known.path;
   batches.set(batch, { ...known, path });
   try {
-    const answer = await daemon.ask('upload_file', { path, ...upload }, { signal, onEvent });
+    const answer = await daemon.rpc('upload_file', { path, ...upload }, { signal, onEvent });
     batches.delete(batch);
     return answer;
   } catch (error) {
-    expect(batch, path, daemon);
+    scheduleDiscard(batch, path, daemon);
     throw error;
   }
 }
@@ -150,8 +150,8 @@ export async function addReceived(
   const { batch, name, ...params } = v.parse(addSchema, request);
   const source = join(incoming(batch), name);
   // A copy to another disk has no time limit.
-  const added = await daemon.ask('add_entry', { ...params, source }, { signal, onEvent: () => {} });
-  await discard(batch, daemon);
+  const added = await daemon.rpc('add_entry', { ...params, source }, { signal, onEvent: () => {} });
+  await discardBatch(batch, daemon);
   return added;
 }
 
@@ -160,8 +160,8 @@ const replaceSchema = v.strictObject({ ...v.omit(addSchema, ['existing']).entrie
 /** Moves the editor's text over a file of the synced folder. @throws MtError VERSION_CONFLICT unless that has the expected bytes. */
 export async function replaceWithReceived(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const { batch, name, ...params } = v.parse(replaceSchema, request);
-  await daemon.ask('replace_entry', { ...params, source: join(incoming(batch), name) }, { signal });
-  await discard(batch, daemon);
+  await daemon.rpc('replace_entry', { ...params, source: join(incoming(batch), name) }, { signal });
+  await discardBatch(batch, daemon);
 }
 
 async function place(batch: string, name: string, groupId: string): Promise<string> {

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LRUCache } from 'lru-cache';
 import { MtError, toMtError } from '../../../codec/errors.ts';
-import { mediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
+import { previewMediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { RemoteTree } from '../../read/remote-tree.ts';
@@ -37,7 +37,7 @@ export class Previews {
 
   async serve(address: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { path, file } = this.#grants.get(address.slice(CONTENT_PREFIX.length))!;
-    response.setHeader('content-security-policy', PREVIEW_SANDBOX).setHeader('content-type', mediaTypeOf(path));
+    response.setHeader('content-security-policy', PREVIEW_SANDBOX).setHeader('content-type', previewMediaTypeOf(path));
     await sendFile(request, response, file).catch((error: unknown) => sendError(response, toMtError(error)));
   }
 }

@@ -3,7 +3,7 @@
 // cross-site requests.
 import { createHash, timingSafeEqual } from 'node:crypto';
 
-export interface Allowed {
+export interface AccessPolicy {
   /** The allowed values of `Host`, with the port unless it is the scheme's default. */
   readonly hosts: ReadonlySet<string>;
   /** The page's key, and the token derived from it for this run of the server (sign.ts). */
@@ -22,7 +22,7 @@ export interface RequestFacts {
  * The names under which the page may be opened.
  * @param proxied a name that a proxy shows it under (`--host`), with or without a port.
  */
-export function hostsOf(port: number, proxied: string | undefined): ReadonlySet<string> {
+export function allowedHostsOf(port: number, proxied: string | undefined): ReadonlySet<string> {
   const own = ['127.0.0.1', 'localhost', '[::1]'].map((name) => `${name}:${port}`);
   return new Set(proxied === undefined ? own : [...own, proxied.toLowerCase(), `${proxied.toLowerCase()}:${port}`]);
 }
@@ -31,8 +31,8 @@ export function hostsOf(port: number, proxied: string | undefined): ReadonlySet<
  * Checks a request's Host, Origin and token.
  * @returns the HTTP status with which to refuse it, or null to accept it.
  */
-export function refusal(
-  { hosts, tokens }: Allowed,
+export function refusalStatus(
+  { hosts, tokens }: AccessPolicy,
   { host, origin, authorization, isPublic }: RequestFacts,
 ): 401 | 403 | null {
   if (host === undefined || !hosts.has(host.toLowerCase())) return 403;

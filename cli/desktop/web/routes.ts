@@ -9,7 +9,7 @@ import { revealFile } from '../../../codec/system/desktop/open-file.ts';
 import type { ControlMethod } from '../../client/control-client.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { startDaemon } from '../../client/daemon-process.ts';
-import { shouldMove, startElsewhere, startFor } from '../../client/joining.ts';
+import { shouldSwitchCluster, restartInCluster, startDaemonFor } from '../../client/joining.ts';
 import { socketPath } from '../../client/socket-path.ts';
 import { startAtLogin, startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
@@ -17,8 +17,8 @@ import { readDocument } from '../../server/files.ts';
 import type { LaunchTokens } from '../address/launch-tokens.ts';
 import { findUpdate } from '../update.ts';
 import type { AtLogin } from './answers.ts';
-import { locate, openDocument } from './content.ts';
-import { addReceived, discard, receivePart, replaceWithReceived, shareReceived } from './dropped.ts';
+import { localPathOfEntry, openDocument } from './content.ts';
+import { addReceived, discardBatch, receivePart, replaceWithReceived, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { Previews } from './previews.ts';
 
@@ -59,7 +59,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
   'GET /at-login': async (_, response, { daemon }) => finish(response, atLoginOf(daemon.socketPath)),
   'POST /at-login': async (_, response, { daemon, signal }) => {
-    const done = startAtLogin(await daemon.ask('status', {}, { signal }));
+    const done = startAtLogin(await daemon.rpc('status', {}, { signal }));
     finish(response, { ...atLoginOf(daemon.socketPath), ...done });
   },
   'DELETE /at-login': async (_, response, { daemon }) => {
@@ -69,7 +69,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
   'GET /update': async (_, response, { daemon, signal }) =>
     finish(response, {
-      update: await findUpdate((method, params) => daemon.ask(method, params, { signal }), daemon.socketPath),
+      update: await findUpdate((method, params) => daemon.rpc(method, params, { signal }), daemon.socketPath),
     }),
   /** From `mt web`, for the browser that it starts. */
   'POST /link': async (_, response, { launchTokens }) => finish(response, { once: launchTokens.make() }),
@@ -83,11 +83,11 @@ const ROUTES: Readonly<Record<string, Route>> = {
   'POST /preview': async (request, response, { daemon, previews, signal }) =>
     finish(response, { url: await previews.grant(await readJson(request), daemon, signal) }),
   'POST /open-file': async (request, response, { daemon, signal }) => {
-    await openDocument(await locate(await readJson(request), daemon, signal));
+    await openDocument(await localPathOfEntry(await readJson(request), daemon, signal));
     finish(response, {});
   },
   'POST /reveal': async (request, response, { daemon, signal }) => {
-    await revealFile(await locate(await readJson(request), daemon, signal));
+    await revealFile(await localPathOfEntry(await readJson(request), daemon, signal));
     finish(response, {});
   },
   'POST /dropped-in-folder': async (request, response, { daemon, signal }) =>
@@ -105,7 +105,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
     finish(response, {});
   },
   'DELETE /dropped': async (request, response, { daemon }) => {
-    await discard(queryOf(request, 'batch'), daemon);
+    await discardBatch(queryOf(request, 'batch'), daemon);
     finish(response, {});
   },
   'POST /dropped': async (request, response, context) => {
@@ -129,7 +129,7 @@ export function routeFor(request: IncomingMessage): Route {
   const asked = /^\/ask\/(\w+)$/.exec(pathname)?.[1];
   // `read_file` needs a connection of its own, and previews have their own route.
   if (request.method === 'POST' && asked !== undefined && asked !== 'read_file' && Object.hasOwn(controlApi, asked)) {
-    return (...call) => askDaemon(asked as ControlMethod, ...call);
+    return (...call) => forwardToDaemon(asked as ControlMethod, ...call);
   }
   const route = `${request.method} ${pathname}`;
   if (Object.hasOwn(ROUTES, route)) return ROUTES[route]!;
@@ -145,14 +145,14 @@ function atLoginOf(socket: string): AtLogin {
 /** Starts a daemon in the code's cluster. A running daemon is switched to that cluster if it is unused. */
 async function startForCode(code: string, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const cluster = decodeInvitation(code);
-  const status = await daemon.ask('status', {}, { signal }).catch(() => null);
-  if (status === null) return startFor(cluster, ['--socket', daemon.socketPath]);
-  if (!shouldMove(status, cluster)) return;
+  const status = await daemon.rpc('status', {}, { signal }).catch(() => null);
+  if (status === null) return startDaemonFor(cluster, ['--socket', daemon.socketPath]);
+  if (!shouldSwitchCluster(status, cluster)) return;
   await daemon.stopDaemon(signal);
-  await startElsewhere(cluster, status);
+  await restartInCluster(cluster, status);
 }
 
-async function askDaemon(
+async function forwardToDaemon(
   method: ControlMethod,
   request: IncomingMessage,
   response: ServerResponse,
@@ -163,7 +163,7 @@ async function askDaemon(
   const streams = 'event' in controlApi[method] && method !== 'list_files';
   const unbounded = method === 'create_link' || method === 'preview_link';
   const options = streams ? { signal, onEvent: emitter(response) } : { signal, ...(unbounded && { unbounded }) };
-  finish(response, (await daemon.ask(method, params as never, options)) as object);
+  finish(response, (await daemon.rpc(method, params as never, options)) as object);
 }
 
 function emitter(response: ServerResponse): (event: object) => void {

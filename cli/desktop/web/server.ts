@@ -8,11 +8,11 @@ import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
-import { newKey, urlOf } from '../address/always.ts';
+import { generatePageKey, pageUrlOf } from '../address/always.ts';
 import { LaunchTokens } from '../address/launch-tokens.ts';
 import { signAsClient, signAsServer } from '../address/sign.ts';
 import { Previews } from './previews.ts';
-import { type Allowed, hostsOf, refusal } from './request-guard.ts';
+import { type AccessPolicy, allowedHostsOf, refusalStatus } from './request-guard.ts';
 import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
 
 export interface PageOptions {
@@ -46,12 +46,12 @@ const OPEN = '/open';
 
 /** Starts the page's server on loopback. @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startPage(options: PageOptions): Promise<RunningPage> {
-  const { port, host, files, key = newKey() } = options;
+  const { port, host, files, key = generatePageKey() } = options;
   const pages = loadPage(ownFileReaders('web/', files));
   const life = randomBytes(16).toString('hex');
   const launchTokens = new LaunchTokens();
   const previews = new Previews();
-  let allowed: Allowed = { hosts: new Set(), tokens: [] };
+  let allowed: AccessPolicy = { hosts: new Set(), tokens: [] };
   // Node would end every request after five minutes, and a large file that is dropped takes longer.
   const server = createServer({ requestTimeout: 0 }, async (request, response) => {
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
@@ -60,7 +60,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     const { host, origin, authorization } = request.headers;
     const isPreview = request.method === 'GET' && previews.has(path);
     const isPublic = page !== undefined || isPreview || path === WHO || path === OPEN;
-    const refused = refusal(allowed, { host, origin, authorization, isPublic });
+    const refused = refusalStatus(allowed, { host, origin, authorization, isPublic });
     if (refused !== null) return void response.writeHead(refused).end();
     if (page) return sendPageFile(request, response, page);
     if (isPreview) return await previews.serve(path, request, response);
@@ -74,15 +74,15 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
       const proof = await signAsServer(key, chosen, queryOf(request, 'challenge'));
       return void response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ life, proof }));
     }
-    await answer(request, response, { ...options, launchTokens, previews });
+    await handleRoute(request, response, { ...options, launchTokens, previews });
   });
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;
-  allowed = { hosts: hostsOf(chosen, host), tokens: [key, await signAsClient(key, life)] };
-  return { url: urlOf({ port: chosen, key }), port: chosen, key, close: () => close(server) };
+  allowed = { hosts: allowedHostsOf(chosen, host), tokens: [key, await signAsClient(key, life)] };
+  return { url: pageUrlOf({ port: chosen, key }), port: chosen, key, close: () => close(server) };
 }
 
-async function answer(
+async function handleRoute(
   request: IncomingMessage,
   response: ServerResponse,
   context: Omit<RouteContext, 'signal'>,

@@ -2,7 +2,7 @@
 // derived from it and is valid only for that run of the server, since another program may later listen there while this
 // tab still polls. A gateway has a cookie instead.
 
-import { plainWords } from '../../../codec/causes/causes.ts';
+import { errorTextForPage } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { ErrorWire } from '../../../codec/errors.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc-types.ts';
@@ -13,14 +13,14 @@ import { isGateway } from './mode.ts';
 const KEY_NAME = 'mini-torrent key';
 
 /** An error of the server or the daemon, with its message formatted for the page. */
-export class AnswerError extends Error {
+export class RequestError extends Error {
   readonly code: string;
   /** The name of its cause, if it has one. */
   readonly reason: string | null;
   readonly advice: string | null;
 
   constructor(error: Omit<ErrorWire, 'code'> & { readonly code: string }) {
-    const { message, advice } = plainWords(error);
+    const { message, advice } = errorTextForPage(error);
     super(withSlashes(message));
     this.code = error.code;
     this.reason = error.cause ?? null;
@@ -42,7 +42,7 @@ export const UNREACHABLE = isGateway
  * Removes the key from the address bar, so that screenshots and shared links do not leak it. It is stored for bookmarks
  * and new tabs only once the server has accepted it, since any other page may link here with any key.
  */
-export function takeKey(): boolean {
+export function takeKeyFromUrl(): boolean {
   untried = /^#key=([\w-]+)/.exec(location.hash)?.[1] ?? null;
   if (untried !== null) history.replaceState(null, '', `#/${new URLSearchParams(location.hash).get('to') ?? ''}`);
   return (untried ?? localStorage.getItem(KEY_NAME)) !== null;
@@ -67,8 +67,8 @@ interface RequestOptions<E = never> {
   readonly signal?: AbortSignal;
 }
 
-/** Calls a control method through the page's server. @throws AnswerError */
-export async function ask<M extends keyof ControlApi & string>(
+/** Calls a control method through the page's server. @throws RequestError */
+export async function rpc<M extends keyof ControlApi & string>(
   method: M,
   params: Params<ControlApi, M>,
   options: RequestOptions<EventOf<ControlApi, M>> = {},
@@ -80,43 +80,43 @@ export async function ask<M extends keyof ControlApi & string>(
  * Creates a function for polling a method. It resolves to null if the response is unchanged, which saves parsing a long
  * listing again.
  */
-export function repeatedly<M extends keyof ControlApi & string>(method: M) {
+export function createPoller<M extends keyof ControlApi & string>(method: M) {
   let before = '';
   return async (params: Params<ControlApi, M>): Promise<Result<ControlApi, M> | null> => {
-    const text = await answerTo('POST', `/ask/${method}`, { body: JSON.stringify(params) });
+    const text = await fetchResultLine('POST', `/ask/${method}`, { body: JSON.stringify(params) });
     if (text === before) return null;
     before = text;
     return JSON.parse(text).result;
   };
 }
 
-/** Sends a request to the page's server, and returns its result. @throws AnswerError */
+/** Sends a request to the page's server, and returns its result. @throws RequestError */
 export async function request<R, E = never>(method: string, path: string, options: RequestOptions<E> = {}): Promise<R> {
-  return JSON.parse(await answerTo(method, path, options)).result;
+  return JSON.parse(await fetchResultLine(method, path, options)).result;
 }
 
 /** Sends a request, dispatches its events, and returns the unparsed line with the result. */
-async function answerTo<E>(method: string, path: string, options: RequestOptions<E>): Promise<string> {
+async function fetchResultLine<E>(method: string, path: string, options: RequestOptions<E>): Promise<string> {
   const { body = null, onEvent, signal = null } = options;
   try {
     const response = await (isGateway
       ? fetch(`/api${path}`, { method, body, signal })
       : send(path, { method, body, signal }));
-    if (response.status === 401 && !isGateway) throw new AnswerError(NO_KEY);
+    if (response.status === 401 && !isGateway) throw new RequestError(NO_KEY);
     if (response.headers.get('content-type')?.startsWith('text/plain')) {
-      throw new AnswerError({ code: 'REFUSED', message: (await response.text()).trim().replace(/\.$/, '') });
+      throw new RequestError({ code: 'REFUSED', message: (await response.text()).trim().replace(/\.$/, '') });
     }
     for await (const line of linesOf(response)) {
       if (line.startsWith('{"result"')) return line;
       const { event, error } = JSON.parse(line);
-      if (error) throw new AnswerError(error);
+      if (error) throw new RequestError(error);
       onEvent?.(event);
     }
   } catch (error) {
-    if (error instanceof AnswerError) throw error;
-    throw new AnswerError(signal?.aborted ? STOPPED : UNREACHABLE);
+    if (error instanceof RequestError) throw error;
+    throw new RequestError(signal?.aborted ? STOPPED : UNREACHABLE);
   }
-  throw new AnswerError(UNREACHABLE);
+  throw new RequestError(UNREACHABLE);
 }
 
 /** Sends a request with the bearer token. After a 401 it retries with a new token, which a restarted server needs. */

@@ -2,16 +2,16 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { accounts, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 
 /** Loads the display names of all accounts. Until then, the lists show ids. */
 export async function loadAccounts(): Promise<void> {
-  const asker = userId.value;
+  const requester = userId.value;
   const found = new Map<string, string | null>();
   for await (const { user_id, display_name } of peopleWith('')) found.set(user_id, display_name);
-  if (asker === userId.value) accounts.value = found;
+  if (requester === userId.value) accounts.value = found;
 }
 
 export async function findPerson(id: Id): Promise<Person | null> {
@@ -23,7 +23,7 @@ export async function findPerson(id: Id): Promise<Person | null> {
 async function* peopleWith(part: string, from: string | null = null): AsyncGenerator<Person> {
   let after = from;
   do {
-    const page: { people: Person[]; next: string | null } = await ask('operator_people', { after, part });
+    const page: { people: Person[]; next: string | null } = await rpc('operator_people', { after, part });
     yield* page.people;
     after = page.next;
   } while (after !== null);

@@ -4,11 +4,11 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { CodeField } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { changeCount } from './pages.tsx';
@@ -80,7 +80,7 @@ export function ActionDialog<P = undefined>(props: ActionProps<P>) {
     void refreshGroups();
     if (typeof outcome !== 'string') return setResult(outcome.shown);
     closeAction();
-    tell(outcome);
+    showNotice(outcome);
   };
   const { isBusy, submit } = useSubmit(async () => {
     if (previewed !== null && !(await attempt(perform))) refresh();
@@ -113,12 +113,12 @@ export function ActionDialog<P = undefined>(props: ActionProps<P>) {
 function usePreview<P>({ preview, previewKey = '' }: ActionProps<P>) {
   const [round, setRound] = useState(0);
   const key = `${round} ${previewKey}`;
-  const [answer, setAnswer] = useState<{ key: string; previewed?: { plan: P }; problem?: AnswerError } | null>(null);
+  const [answer, setAnswer] = useState<{ key: string; previewed?: { plan: P }; problem?: RequestError } | null>(null);
   useEffect(() => {
     let isWanted = true;
     void preview?.().then(
       (plan) => isWanted && setAnswer({ key, previewed: { plan } }),
-      (problem: AnswerError) => isWanted && setAnswer({ key, problem }),
+      (problem: RequestError) => isWanted && setAnswer({ key, problem }),
     );
     return () => {
       isWanted = false;
@@ -146,7 +146,7 @@ function useCode() {
     try {
       return await call(otp === '' ? {} : { otp });
     } catch (error) {
-      const isDemand = error instanceof AnswerError && error.code === 'SECOND_FACTOR_NEEDED';
+      const isDemand = error instanceof RequestError && error.code === 'SECOND_FACTOR_NEEDED';
       setTyped('');
       setDemand(isDemand ? { refusal: otp === '' ? null : error.message } : null);
       if (isDemand) return null;

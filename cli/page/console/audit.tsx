@@ -7,13 +7,13 @@ import { DAY_MS } from '../../../codec/time.ts';
 import { AUDIT_CSV_HEADER, auditCsvEnd, auditCsvLines, describeAudit } from '../../render/audit.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { accounts, displayNameOfPerson } from '../state/names.ts';
 import { groups } from '../state/store.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Details, PagedList } from './pages.tsx';
-import { idsMeantBy } from './typed-id.ts';
+import { matchingIds } from './typed-id.ts';
 
 const PERIODS = { 7: 'The last 7 days', 31: 'The last 31 days', 366: 'The last year' };
 const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
@@ -40,7 +40,7 @@ export function AuditTab() {
   const groupNames = new Map(groups.value?.map(({ group_id, display_name }) => [group_id, display_name ?? null]));
   const setDays = (days: string) => setSince(days === '' ? null : Date.now() - Number(days) * DAY_MS);
   const load = async (after: string | null) => {
-    const { events, next } = await ask('operator_audit', { ...filter, after, newest_first: true });
+    const { events, next } = await rpc('operator_audit', { ...filter, after, newest_first: true });
     return { rows: events.map((event, at) => ({ event, key: `${after} ${at}` })), next };
   };
   return (
@@ -114,7 +114,7 @@ function IdFilter({ text, kind, known, onChange }: IdFilterProps) {
 
 async function choiceOf(typed: string, kind: IdFilterProps['kind'], known: IdFilterProps['known']): Promise<Choice> {
   if (typed === '') return { id: null };
-  const ids = await idsMeantBy(typed, known, (id) => isInTrail(kind, id));
+  const ids = await matchingIds(typed, known, (id) => isInTrail(kind, id));
   if (ids.length === 1) return { id: ids[0]! };
   const problem =
     ids.length === 0
@@ -129,7 +129,7 @@ async function choiceOf(typed: string, kind: IdFilterProps['kind'], known: IdFil
  */
 async function isInTrail(kind: IdFilterProps['kind'], id: Id): Promise<boolean> {
   const filter = { since: null, user_id: kind === 'account' ? id : null, group_id: kind === 'group' ? id : null };
-  const page = await ask('operator_audit', { ...filter, after: null }).catch(() => null);
+  const page = await rpc('operator_audit', { ...filter, after: null }).catch(() => null);
   return page === null || page.events.length > 0;
 }
 
@@ -189,7 +189,7 @@ async function exportAudit(filter: Filter, onCount: (count: number) => void, sig
   let count = 0;
   let after: string | null = null;
   for (;;) {
-    const page: { events: AuditEvent[]; next: string | null; head: string } = await ask(
+    const page: { events: AuditEvent[]; next: string | null; head: string } = await rpc(
       'operator_audit',
       { ...filter, after },
       { signal },

@@ -2,19 +2,19 @@
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { describeAppPassword, nameOf, presenceOf } from '../../render/computers.ts';
-import { ask } from '../api/server.ts';
+import { describeAppPassword, presenceOf, computerLabelOf } from '../../render/computers.ts';
 import { personLabel, personName } from '../state/names.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
-import { counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { Effects, OnlyCopies, ServerLogout, countSentence } from './effects.tsx';
 import { Details, PagedList } from './pages.tsx';
+import { rpc } from '../api/server.ts';
 
 /** Lists a user's computers, or everybody's if `userId` is null. */
 export function ComputerList({ userId }: { userId: Id | null }) {
   const load = async (after: string | null) => {
-    const { computers, next } = await ask('operator_computers', { user_id: userId, after });
+    const { computers, next } = await rpc('operator_computers', { user_id: userId, after });
     return { rows: computers, next };
   };
   return (
@@ -23,13 +23,13 @@ export function ComputerList({ userId }: { userId: Id | null }) {
         <li key={`${computer.user_id}/${computer.computer_id}`}>
           <Icon name={computer.app_password ? 'lock' : 'computer'} />
           <span class="name">
-            {computer.store ? 'The server’s store' : nameOf(computer)}
+            {computer.store ? 'The server’s store' : computerLabelOf(computer)}
             <Details
               parts={[userId === null && !computer.store && personLabel(computer.user_id), ...detailsOf(computer)]}
             />
           </span>
           {!computer.store && !computer.this_computer && computer.kind !== 'spool' && (
-            <ActionButton text="Forget" of={`${nameOf(computer)} of ${personLabel(computer.user_id)}`}>
+            <ActionButton text="Forget" of={`${computerLabelOf(computer)} of ${personLabel(computer.user_id)}`}>
               <ForgetDialog computer={computer} />
             </ActionButton>
           )}
@@ -63,15 +63,15 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
   );
   return (
     <ActionDialog
-      title={`Forget ${nameOf(computer)} of ${personLabel(user_id)}`}
+      title={`Forget ${computerLabelOf(computer)} of ${personLabel(user_id)}`}
       action="Forget"
       isDanger
       fields={fields}
-      preview={() => ask('operator_forget', { ...forgetting, dry_run: true })}
+      preview={() => rpc('operator_forget', { ...forgetting, dry_run: true })}
       previewKey={String(stolen)}
       run={async (_, { logs_out_server }) => {
-        await ask('operator_forget', { ...forgetting, yes: logs_out_server });
-        return `${nameOf(computer)} can no longer open any group.`;
+        await rpc('operator_forget', { ...forgetting, yes: logs_out_server });
+        return `${computerLabelOf(computer)} can no longer open any group.`;
       }}
     >
       {(plan) => (
@@ -84,26 +84,26 @@ function ForgetDialog({ computer }: { computer: ComputerRow }) {
           <Effects
             lines={[
               !app_password &&
-                counted(plan.ended_app_passwords, 'app password', [
+                countSentence(plan.ended_app_passwords, 'app password', [
                   stolen ? 'stops working' : 'made on it stops working',
                   stolen ? 'stop working' : 'made on it stop working',
                 ]),
-              counted(plan.suspended_links, 'link', [
+              countSentence(plan.suspended_links, 'link', [
                 `is suspended until ${name} resumes it`,
                 `are suspended until ${name} resumes them`,
               ]),
-              counted(plan.ended_browsers, 'browser', [
+              countSentence(plan.ended_browsers, 'browser', [
                 `that ${name} uses is logged out`,
                 `that ${name} uses are logged out`,
               ]),
-              counted(plan.ended_invitations, 'invitation', [
+              countSentence(plan.ended_invitations, 'invitation', [
                 `from ${name} stops working`,
                 `from ${name} stop working`,
               ]),
               stolen && `${name}’s password still works. If the thief may know it, reset it too.`,
             ]}
           />
-          <OnlyCopies copies={plan} fate="and will be unavailable to colleagues" />
+          <OnlyCopies copies={plan} consequence="and will be unavailable to colleagues" />
           <ServerLogout plan={plan} />
         </>
       )}

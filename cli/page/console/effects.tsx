@@ -20,7 +20,7 @@ export function Effects({ lines }: { lines: readonly (string | false)[] }) {
 }
 
 /** Formats a count as a sentence: "1 link ends.", "2 links end.", or false for 0. @param verbs singular and plural. */
-export function counted(count: number, noun: string, verbs: readonly [string, string]): string | false {
+export function countSentence(count: number, noun: string, verbs: readonly [string, string]): string | false {
   return count > 0 && `${plural(count, noun)} ${verbs[count === 1 ? 0 : 1]}.`;
 }
 
@@ -32,7 +32,7 @@ export function countCopies({ only_copies, unnamed = 0 }: Copies): number {
  * Warns of files that have no other copy, naming only those in the operator's own groups.
  * @param consequence completes "1 file is on no other computer".
  */
-export function OnlyCopies({ copies, fate }: { copies: Copies; fate: string }) {
+export function OnlyCopies({ copies, consequence }: { copies: Copies; consequence: string }) {
   const count = countCopies(copies);
   if (count === 0) return null;
   const named = copies.only_copies.slice(0, LISTED_MAX);
@@ -40,7 +40,7 @@ export function OnlyCopies({ copies, fate }: { copies: Copies; fate: string }) {
     <div class="loss">
       <p>
         <b>
-          {plural(count, 'file')} {count === 1 ? 'is' : 'are'} on no other computer, {fate}.
+          {plural(count, 'file')} {count === 1 ? 'is' : 'are'} on no other computer, {consequence}.
         </b>
       </p>
       <Effects

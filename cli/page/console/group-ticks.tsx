@@ -18,7 +18,7 @@ interface TicksProps {
   readonly onToggle: (groupId: Id) => void;
 }
 
-export function GroupTicks({ legend, ticked, tickedMax = Infinity, userId, onToggle }: TicksProps) {
+export function GroupCheckboxes({ legend, ticked, tickedMax = Infinity, userId, onToggle }: TicksProps) {
   const [wanted, setWanted] = useState('');
   const all = groups.value ?? [];
   const matches = ({ group_id, display_name = '' }: (typeof all)[number]) =>

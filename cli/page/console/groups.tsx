@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { OperatorGroup } from '../../../codec/tracker/operator-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
 import { OwnerDialog } from './memberships.tsx';
@@ -13,7 +13,7 @@ export function GroupsTab() {
   const [typed, setTyped] = useState('');
   const part = typed.trim();
   const load = async (after: string | null) => {
-    const { groups, next } = await ask('operator_groups', { after, part });
+    const { groups, next } = await rpc('operator_groups', { after, part });
     return { rows: groups, next };
   };
   return (
@@ -80,7 +80,7 @@ function describeStoring({ stored, on_server, store_problem }: OperatorGroup): s
 
 function StoreDialog({ group: { group_id, size } }: { group: OperatorGroup }) {
   const run = async (code: { otp?: string }) => {
-    const { stored } = await ask('operator_store', { group_id, ...code });
+    const { stored } = await rpc('operator_store', { group_id, ...code });
     if (stored === 'on') return `The server stores ${groupName(group_id)}.`;
     return {
       shown: <p class="loss">The server’s store is not running, so this group is not stored yet. See Health.</p>,

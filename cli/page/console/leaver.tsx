@@ -3,14 +3,14 @@ import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
 import { accounts, groupLabel, personLabel, personName } from '../state/names.ts';
-import { go, groups } from '../state/store.ts';
+import { groups, navigate } from '../state/store.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, counted, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
+import { countCopies, Effects, OnlyCopies, ServerLogout, countSentence } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
+import { rpc } from '../api/server.ts';
 
 export function SuspendDialog({ id }: { id: Id }) {
   const name = personName(id);
@@ -19,9 +19,9 @@ export function SuspendDialog({ id }: { id: Id }) {
       title={`Suspend ${personLabel(id)}`}
       action="Suspend"
       isDanger
-      preview={() => ask('operator_suspend', { user_id: id, dry_run: true })}
+      preview={() => rpc('operator_suspend', { user_id: id, dry_run: true })}
       run={async (_, { logs_out_server }) => {
-        await ask('operator_suspend', { user_id: id, yes: logs_out_server });
+        await rpc('operator_suspend', { user_id: id, yes: logs_out_server });
         return `${name} is suspended.`;
       }}
     >
@@ -33,13 +33,13 @@ export function SuspendDialog({ id }: { id: Id }) {
           </p>
           <Effects
             lines={[
-              counted(plan.computers, 'login', ['on a computer or browser ends', 'on computers and browsers end']),
-              counted(plan.suspended_links, 'link', [
+              countSentence(plan.computers, 'login', ['on a computer or browser ends', 'on computers and browsers end']),
+              countSentence(plan.suspended_links, 'link', [
                 'stops working for its visitors',
                 'stop working for their visitors',
               ]),
-              counted(plan.app_passwords, 'app password', ['ends', 'end']),
-              counted(plan.invitations - (plan.revoked_invitations?.length ?? 0), 'invitation', ['ends', 'end']),
+              countSentence(plan.app_passwords, 'app password', ['ends', 'end']),
+              countSentence(plan.invitations - (plan.revoked_invitations?.length ?? 0), 'invitation', ['ends', 'end']),
               plan.owned_groups > 0 &&
                 `${name} still owns ${plural(plan.owned_groups, 'group')}, until you name a successor.`,
               'Files that are already on their computers stay there.',
@@ -47,7 +47,7 @@ export function SuspendDialog({ id }: { id: Id }) {
           />
           <OnlyCopies
             copies={{ only_copies: [], unnamed: plan.only_copies }}
-            fate="and will be unavailable meanwhile"
+            consequence="and will be unavailable meanwhile"
           />
           <ServerLogout plan={plan} />
           <InvitationPreview name={name} plan={plan} />
@@ -60,7 +60,7 @@ export function SuspendDialog({ id }: { id: Id }) {
 export function ResumeDialog({ id }: { id: Id }) {
   const name = personName(id);
   const run = async (code: { otp?: string }) => {
-    const { login_code, url } = await ask('operator_resume', { user_id: id, ...code });
+    const { login_code, url } = await rpc('operator_resume', { user_id: id, ...code });
     return login_code === undefined
       ? `${name} can log in again.`
       : { shown: <LoginCode id={id} code={url ?? login_code} /> };
@@ -83,9 +83,9 @@ export function RemoveDialog({ id }: { id: Id }) {
   const removal = { user_id: id, successor: chosen || null };
   const run = async (code: { otp?: string }, plan: RemovalPlan) => {
     const yes = plan.logs_out_server || plan.groups.some((group) => group.ends || countCopies(group) > 0);
-    await ask('operator_remove', { ...removal, yes, ...code });
+    await rpc('operator_remove', { ...removal, yes, ...code });
     accounts.value = new Map([...accounts.value].filter(([other]) => other !== id));
-    go('server', 'people');
+    navigate('server', 'people');
     return `Removed ${name}.`;
   };
   const fields = groups.value?.some(({ owner }) => owner === id) && (
@@ -103,7 +103,7 @@ export function RemoveDialog({ id }: { id: Id }) {
       action="Remove"
       isDanger
       fields={fields}
-      preview={() => ask('operator_remove', { ...removal, dry_run: true })}
+      preview={() => rpc('operator_remove', { ...removal, dry_run: true })}
       previewKey={chosen}
       run={run}
     >
@@ -130,7 +130,7 @@ export function RemoveDialog({ id }: { id: Id }) {
               <OnlyCopies
                 key={group.group_id}
                 copies={group}
-                fate={`and will be lost from ${groupLabel(group.group_id)}`}
+                consequence={`and will be lost from ${groupLabel(group.group_id)}`}
               />
             ))}
           {plan.groups.some((group) => !group.ends && countCopies(group) > 0) && (
@@ -149,9 +149,9 @@ export function RemoveDialog({ id }: { id: Id }) {
 
 function describeLeaving(name: string, { group_id, new_owner, links }: RemovalPlan['groups'][number]): string {
   const group = groupLabel(group_id);
-  const fate =
+  const outcome =
     new_owner === null
       ? `${name} leaves the group ${group}.`
       : `${personLabel(new_owner)} becomes the owner of ${group}, and can open its files.`;
-  return `${fate} ${counted(links, 'link', ['stays suspended until the owner resumes it', 'stay suspended until the owner resumes them']) || ''}`;
+  return `${outcome} ${countSentence(links, 'link', ['stays suspended until the owner resumes it', 'stay suspended until the owner resumes them']) || ''}`;
 }

@@ -2,7 +2,7 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import type { OperatorLink } from '../../../codec/tracker/operator-rpc.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
@@ -18,7 +18,7 @@ const KINDS: Readonly<Record<OperatorLink['kind'], string>> = {
 /** Lists a user's links, or everybody's if `userId` is null. */
 export function LinkList({ userId }: { userId: Id | null }) {
   const load = async (after: string | null) => {
-    const { links, next } = await ask('operator_links', { user_id: userId, after });
+    const { links, next } = await rpc('operator_links', { user_id: userId, after });
     return { rows: links, next };
   };
   return (
@@ -53,7 +53,7 @@ function titleOf({ group_id, path }: OperatorLink): string {
 
 function RevokeDialog({ link: { link_id, user_id, group_id } }: { link: OperatorLink }) {
   const run = async () => {
-    await ask('operator_revoke_link', { link_id });
+    await rpc('operator_revoke_link', { link_id });
     return 'The link no longer works.';
   };
   return (

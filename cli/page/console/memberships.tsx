@@ -2,24 +2,24 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { listOfNames } from '../../render/people.ts';
-import { ask } from '../api/server.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
 import { groupLabel, groupName, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, counted, Effects, OnlyCopies } from './effects.tsx';
+import { countCopies, Effects, OnlyCopies, countSentence } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
+import { rpc } from '../api/server.ts';
 
 interface Membership {
   readonly groupId: Id;
   readonly id: Id;
 }
 
-export function AddDialog({ groupId, id }: Membership) {
+export function AddToGroupDialog({ groupId, id }: Membership) {
   const [role, setRole] = useState<Role>('member');
   const run = async (code: { otp?: string }) => {
-    await ask('operator_add_member', { group_id: groupId, user_id: id, role, ...code });
+    await rpc('operator_add_member', { group_id: groupId, user_id: id, role, ...code });
     return `Added ${personName(id)} to ${groupName(groupId)}.`;
   };
   return (
@@ -39,7 +39,7 @@ export function AddDialog({ groupId, id }: Membership) {
   );
 }
 
-export function TakeOutDialog({ groupId, id }: Membership) {
+export function RemoveFromGroupDialog({ groupId, id }: Membership) {
   const member = { group_id: groupId, user_id: id };
   const name = personName(id);
   return (
@@ -47,9 +47,9 @@ export function TakeOutDialog({ groupId, id }: Membership) {
       title={`Remove ${personLabel(id)} from ${groupLabel(groupId)}`}
       action="Remove"
       isDanger
-      preview={() => ask('operator_remove_member', { ...member, dry_run: true })}
+      preview={() => rpc('operator_remove_member', { ...member, dry_run: true })}
       run={async (code, plan) => {
-        await ask('operator_remove_member', { ...member, yes: countCopies(plan) > 0, ...code });
+        await rpc('operator_remove_member', { ...member, yes: countCopies(plan) > 0, ...code });
         return `Removed ${name} from ${groupName(groupId)}.`;
       }}
     >
@@ -58,13 +58,13 @@ export function TakeOutDialog({ groupId, id }: Membership) {
           <p>{name} will lose access to this group. Files that are already on their computers stay there.</p>
           <Effects
             lines={[
-              counted(plan.ended_links, 'link', ['that they made stops working', 'that they made stop working']),
+              countSentence(plan.ended_links, 'link', ['that they made stops working', 'that they made stop working']),
               plan.still_in.length > 0
                 ? `They stay a member of ${listOfNames(plan.still_in.map(groupName))}.`
                 : 'They keep their account, but are no longer in any group.',
             ]}
           />
-          <OnlyCopies copies={plan} fate="and will be lost" />
+          <OnlyCopies copies={plan} consequence="and will be lost" />
           <InvitationPreview name={name} plan={plan} />
         </>
       )}
@@ -79,7 +79,7 @@ export function TakeOutDialog({ groupId, id }: Membership) {
 export function OwnerDialog({ groupId, owner, isLeaving = false }: { groupId: Id; owner: Id; isLeaving?: boolean }) {
   const [chosen, setChosen] = useState('');
   const run = async (code: { otp?: string }) => {
-    await ask('operator_add_member', { group_id: groupId, user_id: chosen, role: 'owner', ...code });
+    await rpc('operator_add_member', { group_id: groupId, user_id: chosen, role: 'owner', ...code });
     return `${personName(chosen)} owns ${groupName(groupId)} now.`;
   };
   const fields = (

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
@@ -25,7 +25,7 @@ interface PagedListProps<R> {
 
 export function PagedList<R>({ query, load, empty, children }: PagedListProps<R>) {
   const [shown, setShown] = useState<Page<R> | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   /** Numbers the requests, so that a stale response is dropped. */
   const requestCount = useRef(0);
   const shownQuery = useRef(query);
@@ -43,7 +43,7 @@ export function PagedList<R>({ query, load, empty, children }: PagedListProps<R>
       setShown(all);
       setProblem(null);
     } catch (error) {
-      if (request === requestCount.current && error instanceof AnswerError) setProblem(error);
+      if (request === requestCount.current && error instanceof RequestError) setProblem(error);
     }
   };
   const reload = () => {

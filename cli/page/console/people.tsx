@@ -5,20 +5,20 @@ import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
-import { ask } from '../api/server.ts';
-import { INVITATION_TTL_MS, MadeInvitation } from '../people/invite.tsx';
+import { rpc } from '../api/server.ts';
+import { INVITATION_TTL_MS, CreatedInvitation } from '../people/invite.tsx';
 import { groupLabel } from '../state/names.ts';
 import { hrefTo } from '../state/store.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
-import { GroupTicks } from './group-ticks.tsx';
+import { GroupCheckboxes } from './group-ticks.tsx';
 import { Details, PagedList, SearchField } from './pages.tsx';
 
 export function PeopleTab() {
   const [typed, setTyped] = useState('');
   const part = typed.trim();
   const load = async (after: string | null) => {
-    const { people, next } = await ask('operator_people', { after, part });
+    const { people, next } = await rpc('operator_people', { after, part });
     return { rows: people, next };
   };
   return (
@@ -72,11 +72,11 @@ function InviteDialog() {
   const run = async (code: { otp?: string }) => {
     const [group_id = null, ...further_groups] = chosen;
     const groups = { group_id, ...(further_groups.length > 0 && { further_groups }) };
-    const made = await ask('operator_invite', { ...groups, uses: 1, life_ms: INVITATION_TTL_MS, ...code });
-    return { shown: <MadeInvitation made={made} /> };
+    const made = await rpc('operator_invite', { ...groups, uses: 1, life_ms: INVITATION_TTL_MS, ...code });
+    return { shown: <CreatedInvitation made={made} /> };
   };
   const ticks = (
-    <GroupTicks legend="Their groups" ticked={chosen} tickedMax={INVITATION_GROUPS_MAX} onToggle={toggle} />
+    <GroupCheckboxes legend="Their groups" ticked={chosen} tickedMax={INVITATION_GROUPS_MAX} onToggle={toggle} />
   );
   return (
     <ActionDialog title="Invite somebody new" action="Make invitation" fields={ticks} run={run}>

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
-import type { AnswerError } from '../api/server.ts';
+import type { RequestError } from '../api/server.ts';
 import { NameButton } from '../people/display-name.tsx';
 import { Loading } from '../state/live.tsx';
 import { accounts } from '../state/names.ts';
@@ -12,17 +12,17 @@ import { formatWhen } from '../widgets/when.ts';
 import { findPerson } from './accounts.tsx';
 import { ActionButton, openAction } from './action.tsx';
 import { ComputerList } from './computers.tsx';
-import { GroupTicks } from './group-ticks.tsx';
+import { GroupCheckboxes } from './group-ticks.tsx';
 import { RemoveDialog, ResumeDialog, SuspendDialog } from './leaver.tsx';
 import { LinkList } from './links.tsx';
-import { AddDialog, OwnerDialog, TakeOutDialog } from './memberships.tsx';
+import { AddToGroupDialog, OwnerDialog, RemoveFromGroupDialog } from './memberships.tsx';
 import { changeCount, Details } from './pages.tsx';
 import { detailsOf } from './people.tsx';
 import { ResetAppDialog, ResetPasswordDialog } from './resets.tsx';
 
 export function PersonView({ id }: { id: Id }) {
   const [person, setPerson] = useState<Person | null | undefined>(undefined);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   useEffect(() => {
     let isWanted = true;
     const take = (found: Person | null) => {
@@ -41,8 +41,8 @@ export function PersonView({ id }: { id: Id }) {
   const toggle = (groupId: Id) => {
     const isOwner = groups.value?.some(({ group_id, owner }) => group_id === groupId && owner === id);
     if (isOwner) openAction(<OwnerDialog groupId={groupId} owner={id} isLeaving />);
-    else if (person.groups.includes(groupId)) openAction(<TakeOutDialog groupId={groupId} id={id} />);
-    else openAction(<AddDialog groupId={groupId} id={id} />);
+    else if (person.groups.includes(groupId)) openAction(<RemoveFromGroupDialog groupId={groupId} id={id} />);
+    else openAction(<AddToGroupDialog groupId={groupId} id={id} />);
   };
   return (
     <div class="person">
@@ -62,7 +62,7 @@ export function PersonView({ id }: { id: Id }) {
         </p>
       )}
       <Actions person={person} />
-      <GroupTicks legend="Groups" ticked={person.groups} userId={id} onToggle={toggle} />
+      <GroupCheckboxes legend="Groups" ticked={person.groups} userId={id} onToggle={toggle} />
       <h3>Computers, browsers and app passwords</h3>
       <ComputerList userId={id} />
       <h3>Links</h3>

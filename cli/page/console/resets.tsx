@@ -1,16 +1,16 @@
 // The dialogs for a forgotten password and a lost phone. Their secrets are shown once.
 
 import type { Id } from '../../../codec/ids.ts';
-import { ask } from '../api/server.ts';
 import { personLabel, personName } from '../state/names.ts';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { ActionDialog } from './action.tsx';
-import { counted, Effects, ServerLogout } from './effects.tsx';
+import { Effects, ServerLogout, countSentence } from './effects.tsx';
+import { rpc } from '../api/server.ts';
 
 /** Previews a reset as a suspension, which logs out the same computers. */
-const previewLogout = (id: Id) => ask('operator_suspend', { user_id: id, dry_run: true });
+const previewLogout = (id: Id) => rpc('operator_suspend', { user_id: id, dry_run: true });
 const logoutLine = (count: number) =>
-  counted(count, 'login', ['on a computer or browser ends', 'on computers and browsers end']);
+  countSentence(count, 'login', ['on a computer or browser ends', 'on computers and browsers end']);
 
 export function ResetPasswordDialog({ id }: { id: Id }) {
   const name = personName(id);
@@ -20,7 +20,7 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
       action="Reset password"
       preview={() => previewLogout(id)}
       run={async (code, plan) => {
-        const made = await ask('operator_reset_password', { user_id: id, yes: plan.logs_out_server, ...code });
+        const made = await rpc('operator_reset_password', { user_id: id, yes: plan.logs_out_server, ...code });
         const shown = (
           <>
             <p>
@@ -38,7 +38,7 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
             </label>
             <Effects
               lines={[
-                counted(made.suspended_links ?? 0, 'link', [
+                countSentence(made.suspended_links ?? 0, 'link', [
                   'is suspended until they resume it',
                   'are suspended until they resume them',
                 ]),
@@ -59,8 +59,8 @@ export function ResetPasswordDialog({ id }: { id: Id }) {
           <Effects
             lines={[
               logoutLine(plan.computers),
-              counted(plan.app_passwords, 'app password', ['ends', 'end']),
-              counted(plan.invitations, 'invitation', ['ends', 'end']),
+              countSentence(plan.app_passwords, 'app password', ['ends', 'end']),
+              countSentence(plan.invitations, 'invitation', ['ends', 'end']),
               plan.suspended_links > 0 &&
                 'Their links that show later changes or take uploads are suspended until they resume them.',
             ]}
@@ -79,7 +79,7 @@ export function ResetAppDialog({ id }: { id: Id }) {
       action="Reset"
       preview={() => previewLogout(id)}
       run={async (code, plan) => {
-        const made = await ask('operator_reset_second_factor', { user_id: id, yes: plan.logs_out_server, ...code });
+        const made = await rpc('operator_reset_second_factor', { user_id: id, yes: plan.logs_out_server, ...code });
         return { shown: <LoginCode id={id} code={made.url ?? made.login_code} /> };
       }}
     >

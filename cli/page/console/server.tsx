@@ -6,7 +6,7 @@ import { Loading } from '../state/live.tsx';
 import { serverName } from '../state/names.ts';
 import { role } from '../state/operator.ts';
 import { factorStatus } from '../state/second-factor.ts';
-import { hrefTo, place, userId } from '../state/store.ts';
+import { hrefTo, currentRoute, userId } from '../state/store.ts';
 import { loadAccounts } from './accounts.tsx';
 import { closeAction, OpenedAction } from './action.tsx';
 import { AuditTab } from './audit.tsx';
@@ -28,7 +28,7 @@ const TABS = {
 
 export function ServerView() {
   const hasApp = role.value?.operator === true && role.value.app;
-  const [, wanted = 'health', personId] = place.value;
+  const [, wanted = 'health', personId] = currentRoute.value;
   const tab = hasApp && Object.hasOwn(TABS, wanted) ? wanted : 'health';
   useEffect(() => void (hasApp && loadAccounts().catch(() => {})), [hasApp, personId]);
   useEffect(() => closeAction, []);

@@ -6,10 +6,10 @@ import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { AnswerError, ask, STOPPED, UNREACHABLE } from '../api/server.ts';
-import { childrenOf, reloadListings } from '../state/listing.ts';
+import { RequestError, rpc, STOPPED, UNREACHABLE } from '../api/server.ts';
+import { directoryQuery, reloadListings } from '../state/listing.ts';
 import { userId } from '../state/store.ts';
-import { numbered } from '../transfers/compare.ts';
+import { numberedPath } from '../transfers/compare.ts';
 import { sha1Of } from '../transfers/sha1.ts';
 import { saveInFolder } from '../transfers/to-computer.ts';
 import { saveAtGateway } from '../transfers/to-gateway.ts';
@@ -23,7 +23,7 @@ const USE_A_PROGRAM = 'Edit it with a program on your computer.';
 
 const send = isGateway ? saveAtGateway : saveInFolder;
 
-export class EncodingError extends AnswerError {
+export class EncodingError extends RequestError {
   readonly place: Unencodable;
 
   constructor(place: Unencodable, encoding: string) {
@@ -47,16 +47,16 @@ export class Draft {
   /**
    * Loads a file for editing.
    * @param chosen the encoding that the user chose in the viewer.
-   * @throws AnswerError if a save could damage the file.
+   * @throws RequestError if a save could damage the file.
    */
   static async open(groupId: Id, file: ViewedFile, chosen: string | undefined): Promise<Draft> {
     const name = lastNameOf(file.path);
     const bytes = await readBytes(await file.locate(), TEXT_BYTES_MAX + 1, null);
     if (bytes.length > TEXT_BYTES_MAX)
-      throw refusal(`${name} is too large to edit here: the limit is ${formatSize(TEXT_BYTES_MAX)}`, USE_A_PROGRAM);
+      throw refusalError(`${name} is too large to edit here: the limit is ${formatSize(TEXT_BYTES_MAX)}`, USE_A_PROGRAM);
     const decoded = decodeText(bytes, false, chosen);
     const base = decoded && parseTextFile(bytes, decoded.encoding);
-    if (!base) throw refusal(`${name} has characters that this editor could damage`, USE_A_PROGRAM);
+    if (!base) throw refusalError(`${name} has characters that this editor could damage`, USE_A_PROGRAM);
     return new Draft(groupId, file, base);
   }
 
@@ -72,25 +72,25 @@ export class Draft {
     return this.#base.encoding;
   }
 
-  /** Saves the text over its base version. What is typed meanwhile stays unsaved. @throws AnswerError */
+  /** Saves the text over its base version. What is typed meanwhile stays unsaved. @throws RequestError */
   async save(): Promise<void> {
     const text = this.text.value;
     const name = lastNameOf(this.file.path);
     const bytes = encodeEdit(this.#base, text);
     if ('character' in bytes) throw new EncodingError(bytes, this.encoding);
     if (bytes.length > SMALL_FILE_BYTES_MAX)
-      throw refusal(
+      throw refusalError(
         `This editor saves at most ${formatSize(SMALL_FILE_BYTES_MAX)}`,
         'Shorten the text, or save it as a copy.',
       );
     const next = parseTextFile(bytes, this.encoding);
     if (!next)
-      throw refusal(`The first characters would change the encoding of ${name}`, 'Begin with another character.');
+      throw refusalError(`The first characters would change the encoding of ${name}`, 'Begin with another character.');
     await this.#send(this.file.path, new Blob([bytes]), this.#base).catch(async (error: unknown) => {
-      if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
+      if (!(error instanceof RequestError) || error.code !== 'VERSION_CONFLICT') throw error;
       // An earlier save may have succeeded, although its response was lost.
       if (await this.#isStored(bytes).catch(() => false)) return;
-      throw refusal(
+      throw refusalError(
         `${name} was changed, moved or deleted while you were editing it`,
         'Save your text as a copy to keep it.',
       );
@@ -99,21 +99,21 @@ export class Draft {
     this.#savedText.value = text;
   }
 
-  /** Saves the text under a numbered name. @returns the new file's path. @throws AnswerError */
+  /** Saves the text under a numbered name. @returns the new file's path. @throws RequestError */
   async saveCopy(): Promise<string> {
     const { path } = this.file;
     const content = this.toBlob();
     // The rule that keeps a file private may not match the name of its copy.
     if ((await this.#find(path))?.state === 'ignored')
-      throw refusal(
+      throw refusalError(
         `${lastNameOf(path)} no longer syncs, but a copy would be shared with the group`,
         'Download your text instead.',
       );
     let number = 2;
-    while (await this.#find(numbered(path, number))) number++;
-    await this.#send(numbered(path, number), content, null);
+    while (await this.#find(numberedPath(path, number))) number++;
+    await this.#send(numberedPath(path, number), content, null);
 
-    return numbered(path, number);
+    return numberedPath(path, number);
   }
 
   /**
@@ -132,7 +132,7 @@ export class Draft {
     const signal = AbortSignal.timeout(SAVE_MS_MAX);
     const sha1 = replaced && (await sha1Of(new Blob([replaced.bytes.slice()]), signal));
     await send({ groupId: this.groupId, path, content, replacedSha1: sha1, signal }).catch((error: unknown) => {
-      throw error instanceof AnswerError && error.code === STOPPED.code ? new AnswerError(UNREACHABLE) : error;
+      throw error instanceof RequestError && error.code === STOPPED.code ? new RequestError(UNREACHABLE) : error;
     });
     reloadListings();
   }
@@ -143,11 +143,11 @@ export class Draft {
   }
 
   async #find(path: string): Promise<EntryRow | undefined> {
-    const query = { ...childrenOf(path), scope: 'entry', after: null } as const;
-    return (await ask('list_entries', { group_id: this.groupId, ...query })).entries[0];
+    const query = { ...directoryQuery(path), scope: 'entry', after: null } as const;
+    return (await rpc('list_entries', { group_id: this.groupId, ...query })).entries[0];
   }
 }
 
-export function refusal(message: string, suggestion: string): AnswerError {
-  return new AnswerError({ code: 'REFUSED', message, suggestion });
+export function refusalError(message: string, suggestion: string): RequestError {
+  return new RequestError({ code: 'REFUSED', message, suggestion });
 }

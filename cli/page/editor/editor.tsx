@@ -3,14 +3,14 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { asSentence } from '../../../codec/text/sentence.ts';
 import { lastNameOf } from '../../render/paths.ts';
-import { AnswerError, UNREACHABLE } from '../api/server.ts';
-import { viewInstead } from '../viewer/address.ts';
-import { viewOf } from '../viewer/content.tsx';
+import { RequestError, UNREACHABLE } from '../api/server.ts';
+import { replaceViewedPath } from '../viewer/address.ts';
+import { textViewOf } from '../viewer/content.tsx';
 import { ENCODINGS } from '../viewer/formats/text.ts';
-import { Sentence, useLoaded } from '../viewer/source.tsx';
+import { ViewerMessage, useLoaded } from '../viewer/source.tsx';
 import { Dialog, useModal } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { Notices, tell } from '../widgets/notices.tsx';
+import { Notices, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { type Draft, EncodingError } from './draft.ts';
 import { isEditing } from './editing.ts';
@@ -50,8 +50,8 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
   const copying = useSubmit(() =>
     draft.saveCopy().then((copy) => {
       onClose();
-      if (location.href === openedAt) viewInstead(copy);
-      tell(`Your text is saved as ${lastNameOf(copy)}.`);
+      if (location.href === openedAt) replaceViewedPath(copy);
+      showNotice(`Your text is saved as ${lastNameOf(copy)}.`);
     }, show),
   );
   const leave = (): void => (draft.isChanged.value ? setIsAsking(true) : onClose());
@@ -168,13 +168,13 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
 
 function Preview({ draft: { file, text } }: { draft: Draft }) {
   const shown = useLoaded(text.value, async () => ({
-    view: await viewOf(file, { text: text.value, isCut: false }, previewKindOf(file.path), `Preview of ${file.path}`),
+    view: await textViewOf(file, { text: text.value, isCut: false }, previewKindOf(file.path), `Preview of ${file.path}`),
   }));
-  return shown === null || shown instanceof Error ? <Sentence problem={shown} /> : shown.view;
+  return shown === null || shown instanceof Error ? <ViewerMessage problem={shown} /> : shown.view;
 }
 
 function sentenceOf(error: unknown): string {
-  if (!(error instanceof AnswerError)) return `Your text is not saved. ${error}`;
+  if (!(error instanceof RequestError)) return `Your text is not saved. ${error}`;
   const isUnknown = [UNREACHABLE.code, 'OUTCOME_UNKNOWN', 'TIMEOUT'].includes(error.code);
   return `Your text ${isUnknown ? 'may not be' : 'is not'} saved. ${asSentence(error.message)} ${error.advice ?? ''}`;
 }

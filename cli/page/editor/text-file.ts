@@ -1,7 +1,7 @@
 // A text file as lines that remember their bytes. A text field knows neither encodings nor line ends, so a save compares the lines and
 // encodes only those that are new.
 import { changedLines } from '../viewer/formats/line-diff.ts';
-import { markedEncodingOf } from '../viewer/formats/text.ts';
+import { bomEncodingOf } from '../viewer/formats/text.ts';
 import { type Encoder, encoderOf } from './encoder.ts';
 
 const CR = 0x0d;
@@ -36,9 +36,9 @@ export interface Unencodable {
 export function parseTextFile(bytes: Uint8Array, encoding: string): TextFile | null {
   // This encoding's shift states span lines.
   if (encoding === 'iso-2022-jp') return null;
-  if ((markedEncodingOf(bytes) ?? encoding) !== encoding) return null;
+  if ((bomEncodingOf(bytes) ?? encoding) !== encoding) return null;
   try {
-    const lines = linesOf(bytes.subarray(markOf(bytes).length), encoding);
+    const lines = linesOf(bytes.subarray(bomOf(bytes).length), encoding);
     const text = lines.map((line) => line.text).join('\n');
     return text.includes('\0') ? null : { bytes, encoding, text, lines };
   } catch (error) {
@@ -56,7 +56,7 @@ export function encodeEdit(file: TextFile, edited: string): Uint8Array<ArrayBuff
   const texts = (lacksNewline ? `${edited}\n` : edited).split('\n');
   const origins = originsOf(file.lines, texts);
   const encode = encoderOf(file.encoding);
-  const bytes = [...markOf(file.bytes)];
+  const bytes = [...bomOf(file.bytes)];
   let end = '';
   let index = 0;
   for (const [at, text] of texts.entries()) {
@@ -109,8 +109,8 @@ function originsOf(lines: readonly Line[], texts: readonly string[]): (Line | un
   });
 }
 
-function markOf(bytes: Uint8Array): Uint8Array {
-  const marked = markedEncodingOf(bytes);
+function bomOf(bytes: Uint8Array): Uint8Array {
+  const marked = bomEncodingOf(bytes);
   return bytes.subarray(0, marked === null ? 0 : marked === 'utf-8' ? 3 : 2);
 }
 

@@ -2,7 +2,7 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
-import { childrenOf, useListing } from '../state/listing.ts';
+import { directoryQuery, useListing } from '../state/listing.ts';
 import { Loading } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
 
@@ -15,7 +15,7 @@ interface ChooserProps {
 }
 
 export function DirectoryChooser({ groupId, directory, onChoose, without = [] }: ChooserProps) {
-  const { listing, problem, showMore } = useListing(groupId, childrenOf(directory));
+  const { listing, problem, showMore } = useListing(groupId, directoryQuery(directory));
   const targets = listing?.entries.filter(({ kind, path }) => kind === 'directory' && !without.includes(path)) ?? [];
   return (
     <div class="chooser">

@@ -1,23 +1,23 @@
 // The setting for who may change a group's files: their publishers, or every member.
 
 import type { Id } from '../../../codec/ids.ts';
-import { ask } from '../api/server.ts';
-import { useAnswer } from '../state/live.tsx';
 import { manages, userId } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
 
 const REFRESH_MS = 5_000;
 
 /** Returns a predicate: whether the user may replace, restore and remove a publisher's files. */
 export function useMayChange(groupId: Id): (publisher: string | null | undefined) => boolean {
-  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
+  const { data: answer } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
   const isManager = manages(groupId);
   if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
   return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
 }
 
 export function useRole(groupId: Id): string | undefined {
-  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
+  const { data: answer } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
   return answer?.members.find(({ user_id }) => user_id === userId.value)?.role;
 }
 
@@ -28,11 +28,11 @@ interface EditsProps {
   readonly onChanged: () => Promise<void>;
 }
 
-export function Edits({ groupId, isManager, everyone, onChanged }: EditsProps) {
+export function EditRightsSetting({ groupId, isManager, everyone, onChanged }: EditsProps) {
   if (!isManager) return everyone ? <p class="quiet">Every member may edit, rename and remove files.</p> : null;
   const change = (next: boolean) =>
     attempt(
-      () => ask('allow_edits', { group_id: groupId, everyone: next }),
+      () => rpc('allow_edits', { group_id: groupId, everyone: next }),
       next
         ? 'Every member may change files now.'
         : 'A file can now be changed only by the owner, admins and the person who shared it.',

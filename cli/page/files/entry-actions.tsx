@@ -5,19 +5,19 @@ import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
-import { save } from '../transfers/gateway-transfers.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkButton } from './links.tsx';
+import { rpc } from '../api/server.ts';
+import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 
 export function NewFolderButton({ groupId, directory }: { groupId: Id; directory: string }) {
-  const create = (name: string) => ask('make_directory', { group_id: groupId, path: childOf(directory, name) });
+  const create = (name: string) => rpc('make_directory', { group_id: groupId, path: childOf(directory, name) });
   return (
     <DialogButton
       text={
@@ -57,21 +57,21 @@ export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: Ac
   const moveTo = (directory: string) =>
     forEach(async (path) => {
       if (parentOf(path) !== directory)
-        await ask('move_entry', { group_id, path, to: childOf(directory, lastNameOf(path)) });
+        await rpc('move_entry', { group_id, path, to: childOf(directory, lastNameOf(path)) });
     }, `Moved ${what}.`);
   const remove = () =>
     forEach(async (path) => {
-      const { kept } = await ask('delete_entry', { group_id, path });
+      const { kept } = await rpc('delete_entry', { group_id, path });
       if (kept > 0)
-        tell(
+        showNotice(
           `${path} stays on this computer, because it contains ${plural(kept, 'item that does', 'items that do')} not sync.`,
         );
     }, `Deleted ${what}.`);
   const saveAll = async () => {
-    for (const path of paths) if (!(await save(group_id, path))) return;
+    for (const path of paths) if (!(await downloadInBrowser(group_id, path))) return;
     onDone();
   };
-  const rename = (name: string) => ask('move_entry', { group_id, path: first, to: childOf(parentOf(first), name) });
+  const rename = (name: string) => rpc('move_entry', { group_id, path: first, to: childOf(parentOf(first), name) });
   return (
     <>
       {isGateway && (

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { localGroups } from '../state/store.ts';
-import { hrefOf } from './files.tsx';
+import { directoryHref } from './files.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 
 interface EntryLinkProps {
@@ -20,7 +20,7 @@ interface EntryLinkProps {
  * above its directory.
  */
 export function EntryLink({ groupId, path, isDirectory, onOpen, children }: EntryLinkProps): JSX.Element {
-  if (isDirectory) return <a href={hrefOf(groupId, path)}>{children}</a>;
+  if (isDirectory) return <a href={directoryHref(groupId, path)}>{children}</a>;
   const open = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
@@ -28,7 +28,7 @@ export function EntryLink({ groupId, path, isDirectory, onOpen, children }: Entr
     openFile(path);
   };
   return (
-    <a href={`${hrefOf(groupId, parentOf(path))}?view=${encodeURIComponent(path)}`} onClick={open}>
+    <a href={`${directoryHref(groupId, parentOf(path))}?view=${encodeURIComponent(path)}`} onClick={open}>
       {children}
     </a>
   );

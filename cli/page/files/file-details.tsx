@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import { formatSize, percentOf, plural } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { formatWhen } from '../widgets/when.ts';
@@ -62,7 +62,7 @@ export function FileDetails({ groupId, entry }: DetailsProps) {
 }
 
 function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
-  const { answer, problem } = useAnswer('list_seeders', file, REFRESH_MS);
+  const { data: answer, problem } = useQuery('list_seeders', file, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   if (answer.seeders.length === 0) return <>No computer that has it is online.</>;
   return (

@@ -5,17 +5,17 @@ import { isOpenable } from '../../../codec/http/file-types.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask, request } from '../api/server.ts';
-import { childrenOf, reloadListings, useListing } from '../state/listing.ts';
-import { useAnswer } from '../state/live.tsx';
+import { rpc, request } from '../api/server.ts';
+import { directoryQuery, reloadListings, useListing } from '../state/listing.ts';
+import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { computer, downloads } from '../state/store.ts';
 import { download } from '../transfers/fetching.ts';
-import { save } from '../transfers/gateway-transfers.ts';
+import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 import { closeViewer, viewedPath } from '../viewer/address.ts';
 import { noPreview } from '../viewer/source.tsx';
 import { Viewer } from '../viewer/viewer.tsx';
-import { Chooser } from '../widgets/chooser.tsx';
+import { PathChooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
@@ -40,7 +40,7 @@ interface FileViewerProps {
 
 export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileViewerProps) {
   // An address may name a file that the listing has not loaded.
-  const { listing, problem } = useListing(groupId, { ...childrenOf(path), scope: 'entry' });
+  const { listing, problem } = useListing(groupId, { ...directoryQuery(path), scope: 'entry' });
   const entry = entries.find((one) => one.path === path) ?? listing?.entries[0];
   const mayChange = useMayChange(groupId)(entry?.file?.publisher);
   const files = entries.flatMap((one) => (one.kind === 'file' ? viewedFileOf(groupId, one) : []));
@@ -49,7 +49,7 @@ export function FileViewer({ groupId, path, entries, hasFolder, onLast }: FileVi
     : problem;
   const fetch = (version: number | null, folder?: string) =>
     void (isGateway
-      ? save(groupId, path, version)
+      ? downloadInBrowser(groupId, path, version)
       : download({ group_id: groupId, file_name: fileNameOf(path), version }, folder));
   const shared = entry && { groupId, entry, mayChange, onDownload: fetch };
   return (
@@ -80,14 +80,14 @@ interface ButtonsProps {
 function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }: ButtonsProps) {
   const [isPlacing, setIsPlacing] = useState(false);
   const { path, file, local_path, kind, state } = entry;
-  const locks = useAnswer('list_locks', { group_id }, LOCKS_MS);
+  const locks = useQuery('list_locks', { group_id }, LOCKS_MS);
   const isAbsent = local_path === null && !!file && !isGateway;
   const transfer = downloads.value.find(
     (row) => row.group_id === group_id && row.file_name === fileNameOf(path) && row.state !== 'complete',
   );
   const launch = (route: string) => attempt(() => request('POST', route, { body: JSON.stringify({ group_id, path }) }));
   const remove = async () => {
-    const isRemoved = await attempt(() => ask('delete_entry', { group_id, path }), `Removed ${path}.`);
+    const isRemoved = await attempt(() => rpc('delete_entry', { group_id, path }), `Removed ${path}.`);
     if (isRemoved && viewedPath() === path) closeViewer();
     reloadListings();
   };
@@ -125,7 +125,7 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
         <LockButton
           groupId={group_id}
           path={path}
-          lock={locks.answer?.locks.find((lock) => lock.path === path)}
+          lock={locks.data?.locks.find((lock) => lock.path === path)}
           onChanged={locks.refresh}
         />
       )}
@@ -139,13 +139,13 @@ function Buttons({ groupId: group_id, entry, mayChange, hasFolder, onDownload }:
       )}
       {isPlacing && (
         <Dialog title={`Save ${lastNameOf(path)} to`} onClose={() => setIsPlacing(false)}>
-          <Chooser start={computer.value?.downloads ?? ''} onFile={null}>
+          <PathChooser start={computer.value?.downloads ?? ''} onFile={null}>
             {(folder) => (
               <button type="button" onClick={() => saveTo(folder.path)}>
                 Save here
               </button>
             )}
-          </Chooser>
+          </PathChooser>
         </Dialog>
       )}
     </>

@@ -1,6 +1,5 @@
 // The file manager: one directory or one search result, with its breadcrumb, sorting and selection.
 import { useEffect, useState } from 'preact/hooks';
-import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { isMostlyPictures, isPicture } from '../../../codec/http/pictures.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -8,12 +7,11 @@ import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { childrenOf, type Query, useListing } from '../state/listing.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { type Query, useListing, directoryQuery } from '../state/listing.ts';
+import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
 import { downloads, hrefTo, isInBanner } from '../state/store.ts';
-import { download, update } from '../transfers/fetching.ts';
-import { save } from '../transfers/gateway-transfers.ts';
+import { download, updateLocalCopy } from '../transfers/fetching.ts';
 import { Icon, type IconName } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -21,8 +19,10 @@ import { EntryActions, NewFolderButton } from './entry-actions.tsx';
 import { type Sorting, SortMenu, Tile } from './grid.tsx';
 import { lockedBy } from './locks.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
-import { Copies, SpaceButtons, withDirectoriesBySize } from './space.tsx';
+import { SpaceButtons, withDirectoriesBySize, CopiesBadge } from './space.tsx';
 import { Thumbnail } from './thumbnail.tsx';
+import { reasonTextForPage } from '../../../codec/causes/causes.ts';
+import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 
 const LOCKS_MS = 3_000;
 const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
@@ -37,7 +37,7 @@ const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> =
   outdated: ['computer', 'Outdated'],
 };
 
-export function hrefOf(groupId: Id, directory: string): string {
+export function directoryHref(groupId: Id, directory: string): string {
   return hrefTo('group', groupId, 'files', ...directory.split('/').filter(Boolean));
 }
 
@@ -63,10 +63,10 @@ export function FileManager(props: FileManagerProps) {
   useEffect(() => setWords(''), [directory]);
   useEffect(() => setSelected(new Set()), [directory, words]);
   const isSearch = words.trim() !== '';
-  const query = { ...childrenOf(directory), ...sorting, ...(isSearch && { scope: 'search' as const, text: words }) };
+  const query = { ...directoryQuery(directory), ...sorting, ...(isSearch && { scope: 'search' as const, text: words }) };
   const { listing, problem, showMore } = useListing(groupId, query);
-  const locks = useAnswer('list_locks', { group_id: groupId }, LOCKS_MS);
-  const lockOf = (path: string) => locks.answer?.locks.find((lock) => lock.path === path);
+  const locks = useQuery('list_locks', { group_id: groupId }, LOCKS_MS);
+  const lockOf = (path: string) => locks.data?.locks.find((lock) => lock.path === path);
   const listed = listing?.entries ?? [];
   const entries = sorting.order === 'size' ? withDirectoriesBySize(listed, sorting.descending) : listed;
   const chosen = entries.filter(({ path }) => selected.has(path));
@@ -242,14 +242,14 @@ function Grid(view: ViewProps) {
             key={entry.path}
             groupId={groupId}
             entry={entry}
-            href={entry.kind === 'directory' ? hrefOf(groupId, entry.path) : null}
+            href={entry.kind === 'directory' ? directoryHref(groupId, entry.path) : null}
             onOpen={() => onOpen(entry)}
           >
             {/* biome-ignore lint/a11y/noLabelWithoutControl: PickOne is an input. */}
             <label class="pick">
               <PickOne {...view} path={entry.path} />
             </label>
-            {!view.isStopped && <Marks entry={entry} lock={lockOf(entry.path)} />}
+            {!view.isStopped && <Badges entry={entry} lock={lockOf(entry.path)} />}
           </Tile>
         ))}
       </ul>
@@ -278,16 +278,16 @@ function PickOne({ path, selected, onSelect }: ViewProps & { path: string }) {
 }
 
 /** A tile's badges. They show only what needs attention. */
-function Marks({ entry: { state }, lock }: { entry: EntryRow; lock: LockRow | undefined }) {
-  const mark = (kind: string, icon: IconName, text: string) => (
+function Badges({ entry: { state }, lock }: { entry: EntryRow; lock: LockRow | undefined }) {
+  const badge = (kind: string, icon: IconName, text: string) => (
     <span class={`state is-${kind}`} title={text} role="img" aria-label={text}>
       <Icon name={icon} />
     </span>
   );
   return (
     <span class="marks">
-      {lock && mark('locked', 'lock', lockedBy(lock))}
-      {!['synced', 'here', 'remote'].includes(state) && mark(state, ...STATES[state])}
+      {lock && badge('locked', 'lock', lockedBy(lock))}
+      {!['synced', 'here', 'remote'].includes(state) && badge(state, ...STATES[state])}
     </span>
   );
 }
@@ -299,7 +299,7 @@ function Breadcrumb({ groupId, directory }: { groupId: Id; directory: string }) 
       {['All files', ...names].map((name, depth) => (
         <a
           key={depth}
-          href={hrefOf(groupId, names.slice(0, depth).join('/'))}
+          href={directoryHref(groupId, names.slice(0, depth).join('/'))}
           aria-current={depth === names.length ? 'page' : undefined}
         >
           {name}
@@ -334,7 +334,7 @@ function Cells({
           <Thumbnail groupId={groupId} entry={entry} />
           <div>
             {kind === 'directory' ? (
-              <a href={hrefOf(groupId, path)} onClick={onOpen}>
+              <a href={directoryHref(groupId, path)} onClick={onOpen}>
                 {name}
               </a>
             ) : (
@@ -342,9 +342,9 @@ function Cells({
                 {name}
               </button>
             )}
-            {!isStopped && <Copies entry={entry} />}
+            {!isStopped && <CopiesBadge entry={entry} />}
             {isSearch && parentOf(path) !== '' && (
-              <a class="quiet" href={hrefOf(groupId, parentOf(path))}>
+              <a class="quiet" href={directoryHref(groupId, parentOf(path))}>
                 in {parentOf(path)}
               </a>
             )}
@@ -378,21 +378,21 @@ function Cells({
 
 function Status({ groupId, entry, canEdit }: { groupId: Id; entry: EntryRow; canEdit: boolean }) {
   const { path, kind, state } = entry;
-  if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => save(groupId, path)} />;
+  if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => downloadInBrowser(groupId, path)} />;
   const file = { group_id: groupId, file_name: fileNameOf(path), version: null };
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === file.file_name);
   if (transfer && transfer.state !== 'complete' && state !== 'problem') return <ProgressLine transfer={transfer} />;
   if (state === 'outdated' || (state === 'remote' && !canEdit)) {
     if (kind === 'directory' || kind === 'link') return null;
     const [verb, act] =
-      state === 'outdated' ? ['Update', () => update(groupId, entry)] : ['Download', () => download(file)];
+      state === 'outdated' ? ['Update', () => updateLocalCopy(groupId, entry)] : ['Download', () => download(file)];
     return <DownloadButton verb={verb} path={path} onClick={act} />;
   }
   const [icon, text] = STATES[state];
   return (
     <span
       class={`state is-${state}`}
-      title={(state === 'problem' && entry.note && plainText({ ...entry, message: entry.note })) || text}
+      title={(state === 'problem' && entry.note && reasonTextForPage({ ...entry, message: entry.note })) || text}
     >
       <Icon name={icon} />
       <span>{text}</span>

@@ -3,19 +3,19 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
-import type { Line } from '../../render/activity-feed.ts';
-import { type Burst, burstsOf, describeBurst, wordsAroundPath } from '../../render/bursts.ts';
+import { type Burst, burstsOf, describeBurst, textAroundPath } from '../../render/bursts.ts';
 import { personLabel } from '../state/names.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { EntryLink } from './entry-link.tsx';
 import { isUndoable } from './undo.tsx';
+import type { FeedLine } from '../../render/activity-feed.ts';
 
 const FILES_PER_STEP = 50;
 
 interface LineProps {
   readonly groupId: Id;
-  readonly line: Line;
+  readonly line: FeedLine;
   /** null for a reader. */
   readonly actions: {
     readonly undo: (row: Activity, label: string) => void;
@@ -23,7 +23,7 @@ interface LineProps {
   } | null;
 }
 
-export function keyOf({ key }: Activity): string {
+export function activityKeyOf({ key }: Activity): string {
   return `${key.log_index}.${key.position}`;
 }
 
@@ -47,7 +47,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
           </button>
         ) : (
           <span class="what">
-            {personLabel(line.user_id)} <LinkedWords groupId={groupId} single={line} />
+            {personLabel(line.user_id)} <LinkedDescription groupId={groupId} single={line} />
           </span>
         )}
         <time class="quiet" dateTime={new Date(at).toISOString()} title={new Date(at).toLocaleString()}>
@@ -82,7 +82,7 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
         <ol>
           {rows.slice(0, shownCount).map((row) => (
             <HistoryLine
-              key={keyOf(row)}
+              key={activityKeyOf(row)}
               groupId={groupId}
               line={{ ...burstsOf([row])[0]!, rewindTo: null, isCut: false }}
               actions={actions}
@@ -101,10 +101,10 @@ export function HistoryLine({ groupId, line, actions }: LineProps): JSX.Element 
   );
 }
 
-function LinkedWords({ groupId, single }: { groupId: Id; single: Burst<Activity> }): JSX.Element {
+function LinkedDescription({ groupId, single }: { groupId: Id; single: Burst<Activity> }): JSX.Element {
   const { present_path, is_directory } = single.rows[0]!;
   if (present_path === null) return <>{describeBurst(single)}</>;
-  const [before, after] = wordsAroundPath(single);
+  const [before, after] = textAroundPath(single);
   return (
     <>
       {before}

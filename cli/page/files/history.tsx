@@ -3,17 +3,17 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
-import { ActivityFeed, type Shown } from '../../render/activity-feed.ts';
-import { AnswerError, ask } from '../api/server.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { ActivityFeed, type FeedState } from '../../render/activity-feed.ts';
+import { RequestError, rpc } from '../api/server.ts';
+import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { isInBanner, keepFresh, userId } from '../state/store.ts';
+import { isInBanner, startPolling, userId } from '../state/store.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkedFile } from './entry-link.tsx';
-import { HistoryLine, keyOf } from './history-line.tsx';
+import { HistoryLine, activityKeyOf } from './history-line.tsx';
 import { RewindDialog, Snapshots } from './rewind.tsx';
 import { UndoDialog } from './undo.tsx';
 
@@ -25,7 +25,7 @@ export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
   const [showsSnapshots, setShowsSnapshots] = useState(false);
   /** The users seen in the history, including former members. */
   const [authors, setAuthors] = useState<readonly string[]>([]);
-  const members = useAnswer('list_members', { group_id: groupId }, HISTORY_MS).answer?.members ?? [];
+  const members = useQuery('list_members', { group_id: groupId }, HISTORY_MS).data?.members ?? [];
   const canEdit = members.some(({ user_id, role }) => user_id === userId.value && role !== 'reader');
   const people = [...new Set([...members.map(({ user_id }) => user_id), ...authors])];
   const folder = (
@@ -83,26 +83,26 @@ interface ChangesProps {
 }
 
 function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProps): JSX.Element {
-  const [shown, setShown] = useState<Shown | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [shown, setShown] = useState<FeedState | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   // A dialog belongs to no line, because new events may merge that line into a burst.
   const [dialog, setDialog] = useState<JSX.Element | null>(null);
   const feed = useMemo(
     () =>
-      new ActivityFeed((range) => ask('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
+      new ActivityFeed((range) => rpc('list_activity', { group_id: groupId, user_id: person, directory, ...range })),
     [],
   );
-  const show = async (loading: Promise<Shown>): Promise<void> => {
+  const show = async (loading: Promise<FeedState>): Promise<void> => {
     try {
       setShown(await loading);
       setProblem(null);
     } catch (error) {
-      if (!(error instanceof AnswerError)) throw error;
+      if (!(error instanceof RequestError)) throw error;
       if (!isInBanner(error)) setShown(null);
       setProblem(error);
     }
   };
-  useEffect(() => keepFresh(() => show(feed.refresh()), HISTORY_MS), []);
+  useEffect(() => startPolling(() => show(feed.refresh()), HISTORY_MS), []);
   useEffect(() => onAuthors(shown?.lines.map(({ user_id }) => user_id) ?? []), [shown]);
   const older = useSubmit(() => show(feed.showOlder()));
   const close = (): void => {
@@ -132,7 +132,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
       )}
       <ol class="changes">
         {shown?.lines.map((line) => (
-          <HistoryLine key={keyOf(line.rows[0]!)} groupId={groupId} line={line} actions={canEdit ? actions : null} />
+          <HistoryLine key={activityKeyOf(line.rows[0]!)} groupId={groupId} line={line} actions={canEdit ? actions : null} />
         ))}
       </ol>
       {shown?.hasOlder && (
@@ -148,7 +148,7 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
 }
 
 /** The placeholder while changes are loading or have failed to load. */
-export function NoActivity({ problem }: { problem: AnswerError | null }): JSX.Element {
+export function NoActivity({ problem }: { problem: RequestError | null }): JSX.Element {
   if (problem?.code !== 'PROTOCOL_VERSION') return <Loading problem={problem} />;
   return <p class="problem">The server is too old to list changes on this page. Ask whoever runs it to update it.</p>;
 }

@@ -2,37 +2,23 @@
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { MadeLink } from '../../../codec/control/link-control.ts';
 import type { Id } from '../../../codec/ids.ts';
-import {
-  LINK_DAYS_DEFAULT,
-  LINK_TTL_MS_MAX,
-  LINK_UPLOAD_BYTES_DEFAULT,
-  LINK_UPLOAD_FILES_DEFAULT,
-} from '../../../codec/limits.ts';
+import { LINK_DAYS_DEFAULT, LINK_TTL_MS_MAX, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../../codec/limits.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import type { LinkMakers, LinkMode, LinkRow } from '../../../codec/tracker/link-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import {
-  audienceOf,
-  describeLink,
-  describeLinkProblem,
-  describeReceived,
-  describeSize,
-  disclosureWarnings,
-  MAKERS,
-  reachNotes,
-} from '../../render/links.ts';
+import { audienceOf, describeLink, describeLinkProblem, describeReceived, describeSize, disclosureWarnings, reachNotes, LINK_MAKER_LABELS } from '../../render/links.ts';
 import { lastNameOf } from '../../render/paths.ts';
-import { ask } from '../api/server.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { manages, userId } from '../state/store.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import type { CreatedLink } from '../../../codec/control/link-control.ts';
+import { rpc } from '../api/server.ts';
 
 const REFRESH_MS = 5_000;
 /** The poll interval of the list with `check`, for which the trackers read the files of each fixed link. */
@@ -46,12 +32,12 @@ const MODES: Readonly<Record<LinkMode, string>> = {
 };
 
 export function useLinks(groupId: Id) {
-  return useAnswer('list_links', { group_id: groupId }, REFRESH_MS);
+  return useQuery('list_links', { group_id: groupId }, REFRESH_MS);
 }
 
 /** The "Make a link" button. It is shown only to those who may create links, once a gateway runs. */
 export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryRow, 'path' | 'kind'> }) {
-  const { answer } = useLinks(groupId);
+  const { data: answer } = useLinks(groupId);
   if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;
   return (
     <DialogButton text="Make a link">
@@ -75,13 +61,13 @@ function LinkDialog({
   const [mode, setMode] = useState<LinkMode>(isLive ? 'newest' : 'fixed');
   const [days, setDays] = useState(String(LINK_DAYS_DEFAULT));
   const [password, setPassword] = useState('');
-  const [made, setMade] = useState<MadeLink | null>(null);
+  const [made, setMade] = useState<CreatedLink | null>(null);
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { mode, life_ms: Number(days) * DAY_MS, password: password || null };
     const live = isLive && mode !== 'fixed' && { live: true as const };
     const limits = { files_max: LINK_UPLOAD_FILES_DEFAULT, bytes_max: LINK_UPLOAD_BYTES_DEFAULT };
     await attempt(async () =>
-      setMade(await ask('create_link', { group_id: groupId, path: entry.path, ...terms, ...live, ...limits })),
+      setMade(await rpc('create_link', { group_id: groupId, path: entry.path, ...terms, ...live, ...limits })),
     );
   });
   const modes = Object.entries(MODES).filter(([one]) => one !== 'upload' || entry.kind === 'directory');
@@ -140,13 +126,13 @@ function LinkDialog({
 }
 
 export function LinksView({ groupId: group_id }: { groupId: Id }) {
-  const { answer, problem, refresh } = useAnswer('list_links', { group_id, check: 'quick' }, CHECK_MS);
+  const { data: answer, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
   if (answer === null) return <Loading problem={problem} />;
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
-    attempt(() => ask('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
+    attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
   const allow = (makers: LinkMakers) =>
-    attempt(() => ask('allow_links', { group_id, allow: makers }), `${MAKERS[makers]} may make links now.`).then(
+    attempt(() => rpc('allow_links', { group_id, allow: makers }), `${LINK_MAKER_LABELS[makers]} may make links now.`).then(
       refresh,
     );
   return (
@@ -157,7 +143,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
           <p class="quiet">
             {answer.may_link
               ? 'Select a file or a folder, and choose “Make a link”.'
-              : `${MAKERS[answer.allow]} may make links.`}
+              : `${LINK_MAKER_LABELS[answer.allow]} may make links.`}
           </p>
         </div>
       )}
@@ -196,7 +182,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
         <label>
           Who may make links (links by anybody else stop working)
           <select value={answer.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
-            {Object.entries(MAKERS).map(([makers, text]) => (
+            {Object.entries(LINK_MAKER_LABELS).map(([makers, text]) => (
               <option key={makers} value={makers}>
                 {text}
               </option>
@@ -222,10 +208,10 @@ function ExtendDialog({ groupId, link, onExtended, onClose }: ExtendProps) {
   const isLater = Number(days) >= daysLeft && Number(days) <= DAYS_MAX;
   const extend = () =>
     attempt(async () => {
-      const { expires_at } = await ask('extend_link', { group_id: groupId, link_id: link.link_id, life_ms });
+      const { expires_at } = await rpc('extend_link', { group_id: groupId, link_id: link.link_id, life_ms });
       await onExtended();
       onClose();
-      tell(`The link now lasts until ${dayOf(expires_at)}.`);
+      showNotice(`The link now lasts until ${dayOf(expires_at)}.`);
     });
   return (
     <FormDialog
@@ -266,9 +252,9 @@ function ResumeButton({ groupId, link, onResumed }: { groupId: Id; link: LinkRow
   const [found, setFound] = useState<Result<ControlApi, 'preview_link'> | null>(null);
   const named = { group_id: groupId, link_id: link.link_id };
   const what = link.path || 'all files';
-  const preview = () => attempt(async () => setFound(await ask('preview_link', named)));
+  const preview = () => attempt(async () => setFound(await rpc('preview_link', named)));
   const { isBusy, submit } = useSubmit(async () => {
-    await attempt(() => ask('resume_link', { ...named, entry: found!.entry! }), 'The link works again.');
+    await attempt(() => rpc('resume_link', { ...named, entry: found!.entry! }), 'The link works again.');
     setFound(null);
     onResumed();
   });

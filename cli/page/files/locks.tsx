@@ -2,7 +2,7 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { personName } from '../state/names.ts';
 import { manages, userId } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
@@ -25,11 +25,11 @@ interface LockProps {
 export function LockButton({ groupId: group_id, path, lock, onChanged }: LockProps) {
   const take = () =>
     attempt(
-      () => ask('lock', { group_id, path, life_ms: TTL_MS }),
+      () => rpc('lock', { group_id, path, life_ms: TTL_MS }),
       `For the next 8 hours, only you can change ${path}.`,
     ).then(onChanged);
   const end = (force: boolean) =>
-    attempt(() => ask('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
+    attempt(() => rpc('unlock', { group_id, path, force }), `Unlocked ${path}.`).then(onChanged);
   if (!lock)
     return (
       <button type="button" class="quiet-button" onClick={take}>

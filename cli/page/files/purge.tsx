@@ -1,21 +1,21 @@
 // Purging a row of the Trash. The button appears only once the dialog has shown what is deleted and what stays.
 import { useEffect, useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
-import type { Purged } from '../../../codec/control/purge-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
-import { type AnswerError, ask, request } from '../api/server.ts';
+import { request, type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 
 const LISTED_MAX = 5;
 
-interface Plan extends Purged {
+interface Plan extends PurgeResult {
   /** The ignore rule that keeps the files in members' folders. */
   readonly rule: string | null;
   /** The server has a copy from the time when it stored the group. */
@@ -32,7 +32,7 @@ interface PurgeProps {
 export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
   const { path } = row;
   const [plan, setPlan] = useState<Plan | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   const [hasChanged, setHasChanged] = useState(false);
   const [password, setPassword] = useState('');
   const preview = async (): Promise<Plan | null> => {
@@ -51,7 +51,7 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
     if (!(await attempt(() => request('POST', '/ask/purge', { body })))) return;
     await onPurged();
     onClose();
-    tell(`Deleted ${path} for good.`);
+    showNotice(`Deleted ${path} for good.`);
   });
   return (
     <Dialog title={`Delete ${path} for good`} onClose={onClose}>
@@ -92,7 +92,7 @@ export function PurgeDialog({ groupId, row, onClose, onPurged }: PurgeProps) {
   );
 }
 
-function Refusal({ path, problem }: { path: string; problem: AnswerError | null }) {
+function Refusal({ path, problem }: { path: string; problem: RequestError | null }) {
   if (problem?.code === 'FILE_EXISTS') {
     return (
       <p class="problem" role="alert">
@@ -111,15 +111,15 @@ function Refusal({ path, problem }: { path: string; problem: AnswerError | null 
 
 async function planOf(group_id: Id, { path, is_directory }: TrashRow): Promise<Plan> {
   const [purged, { rule }, { was_stored }] = await Promise.all([
-    ask('preview_purge', { group_id, path }),
+    rpc('preview_purge', { group_id, path }),
     // A rule for directories matches only a path below a directory that no longer exists.
-    ask('explain_ignore', { group_id, path: is_directory ? `${path}/-` : path }),
-    ask('list_members', { group_id }),
+    rpc('explain_ignore', { group_id, path: is_directory ? `${path}/-` : path }),
+    rpc('list_members', { group_id }),
   ]);
   return { ...purged, rule, wasStored: was_stored === true };
 }
 
-function amountOf({ files, versions }: Purged): string {
+function amountOf({ files, versions }: PurgeResult): string {
   if (files === 0) return 'an empty folder';
   return versions > 0 ? `${plural(files, 'file')} with ${plural(versions, 'version')}` : plural(files, 'file');
 }
@@ -140,7 +140,7 @@ function remainsOf({ kept, bundles, waiting, older, rule, wasStored }: Plan): st
   return lines.filter((line) => line !== false);
 }
 
-function computersOf(computers: Purged['waiting']): string {
+function computersOf(computers: PurgeResult['waiting']): string {
   return someOf(computers.map(({ user_id, name }) => `${personName(user_id)}’s ${name || 'computer'}`));
 }
 

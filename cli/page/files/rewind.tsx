@@ -1,18 +1,18 @@
 // Rewinds the group after a preview of the effect, and lists and takes snapshots.
 import { useEffect, useState } from 'preact/hooks';
-import type { Rewound } from '../../../codec/control/rewind-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Moment, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
-import { type AnswerError, ask } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
-import { attempt, tell, tellFailed } from '../widgets/notices.tsx';
+import { attempt, showNotice, showErrorNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
+import type { RewindResult } from '../../../codec/control/rewind-api.ts';
+import { type RequestError, rpc } from '../api/server.ts';
 
 interface RewindProps {
   readonly groupId: Id;
@@ -26,17 +26,17 @@ interface RewindProps {
 }
 
 export function RewindDialog({ groupId, to, path = null, by = null, label, onClose }: RewindProps) {
-  const [plan, setPlan] = useState<Rewound | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [plan, setPlan] = useState<RewindResult | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   const params = { group_id: groupId, path, to, by };
   useEffect(() => {
     const closed = new AbortController();
-    ask('rewind', { ...params, until: null, dry_run: true }, { signal: closed.signal }).then(setPlan, setProblem);
+    rpc('rewind', { ...params, until: null, dry_run: true }, { signal: closed.signal }).then(setPlan, setProblem);
     return () => closed.abort();
   }, []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      tellOutcome(await ask('rewind', { ...params, until: plan!.undo, dry_run: false }));
+      showOutcome(await rpc('rewind', { ...params, until: plan!.undo, dry_run: false }));
       void warnOfSuspendedLinks(groupId, path ?? '');
       onClose();
     }),
@@ -87,7 +87,7 @@ export function RewindDialog({ groupId, to, path = null, by = null, label, onClo
  * if no file changes.
  */
 function effectOf(
-  { restored, removed, directories }: Rewound,
+  { restored, removed, directories }: RewindResult,
   [restore, remove, change]: readonly [string, string, string],
 ): string | null {
   const parts = [
@@ -98,12 +98,12 @@ function effectOf(
   return directories > 0 ? `${change} ${plural(directories, 'folder')}` : null;
 }
 
-function tellOutcome(done: Rewound): void {
+function showOutcome(done: RewindResult): void {
   const { skipped, unavailable } = done;
-  tell(`The rewind ${effectOf(done, ['restored', 'removed', 'changed']) ?? 'changed nothing'}.`);
-  if (skipped.length > 0) tellFailed(`The rewind skipped ${nameFiles(skipped)}, which changed again later.`);
+  showNotice(`The rewind ${effectOf(done, ['restored', 'removed', 'changed']) ?? 'changed nothing'}.`);
+  if (skipped.length > 0) showErrorNotice(`The rewind skipped ${nameFiles(skipped)}, which changed again later.`);
   if (unavailable.length > 0)
-    tellFailed(`${nameFiles(unavailable)} could not be restored, because no computer has the earlier content.`);
+    showErrorNotice(`${nameFiles(unavailable)} could not be restored, because no computer has the earlier content.`);
 }
 
 /** Summarises paths: "a.txt", or "a.txt and 2 other files". */
@@ -113,13 +113,13 @@ function nameFiles(paths: readonly string[]): string {
 
 export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit: boolean }) {
   const [answer, setAnswer] = useState<{ snapshots: SnapshotRow[] } | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   // Not polled, because the trackers read every file of every snapshot for it.
-  const refresh = () => ask('list_snapshots', { group_id }).then(setAnswer, setProblem);
+  const refresh = () => rpc('list_snapshots', { group_id }).then(setAnswer, setProblem);
   useEffect(() => void refresh(), []);
   const [name, setName] = useState<string | null>(null);
   const take = async () => {
-    if (await attempt(() => ask('snapshot', { group_id, name: name! }))) setName(null);
+    if (await attempt(() => rpc('snapshot', { group_id, name: name! }))) setName(null);
     await refresh();
   };
   if (answer === null) return <Loading problem={problem} />;
@@ -156,7 +156,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
                   action="Remove"
                   of={row.name}
                   question="Today’s files stay as they are. Old versions that only this snapshot keeps may be deleted."
-                  onYes={() => attempt(() => ask('remove_snapshot', { group_id, name: row.name })).then(refresh)}
+                  onYes={() => attempt(() => rpc('remove_snapshot', { group_id, name: row.name })).then(refresh)}
                 />
               </>
             )}

@@ -1,18 +1,18 @@
 // What this computer keeps of a group, and how many copies its files have.
 import { useEffect } from 'preact/hooks';
-import { plainText } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
-import { useAnswer } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
+import { reasonTextForPage } from '../../../codec/causes/causes.ts';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
 
 const COPIES_MS = 5_000;
 
@@ -53,8 +53,8 @@ export function SpaceButtons({ groupId, entries, onDone }: SpaceProps) {
 /** Pins paths without waiting, since the rows show the download. @returns whether it succeeded. */
 export function pin(group_id: Id, paths: string[]): Promise<boolean> {
   return attempt(async () => {
-    const { files, size } = await ask('pin', { group_id, paths, detach: true });
-    tell(`Keeping ${plural(files, 'file')} (${formatSize(size)}) on this computer.`);
+    const { files, size } = await rpc('pin', { group_id, paths, detach: true });
+    showNotice(`Keeping ${plural(files, 'file')} (${formatSize(size)}) on this computer.`);
     reloadListings();
   });
 }
@@ -62,19 +62,19 @@ export function pin(group_id: Id, paths: string[]): Promise<boolean> {
 /** Frees paths. If files stay, a dialog shows the reasons. @returns whether it succeeded. */
 export function free(group_id: Id, paths: string[]): Promise<boolean> {
   return attempt(async () => {
-    const result = await ask('free', { group_id, paths });
+    const result = await rpc('free', { group_id, paths });
     const text = freedText({
       ...result,
-      kept: result.kept.map((one) => ({ ...one, reason: plainText({ ...one, message: one.reason }) })),
+      kept: result.kept.map((one) => ({ ...one, reason: reasonTextForPage({ ...one, message: one.reason }) })),
     }).join('\n');
-    if (result.kept.length === 0) tell(text);
+    if (result.kept.length === 0) showNotice(text);
     else void choose('Some files stay on this computer', text, ['OK']);
     reloadListings();
   });
 }
 
 /** A badge for a file with fewer than two copies, or a directory with such a file: one broken disk would lose it. */
-export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
+export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
   const copies = file?.copies ?? totals?.copies ?? null;
   if (copies === null || copies >= 2) return null;
   const text = copies === 0 ? 'no copy left' : 'only 1 copy';
@@ -86,7 +86,7 @@ export function Copies({ entry: { file, totals } }: { entry: EntryRow }) {
  * @param progress changes when a computer has caught up, which rechecks the warning without waiting for the next poll.
  */
 export function CopyWarning({ groupId, progress }: { groupId: Id; progress: string }) {
-  const { answer, problem, refresh } = useAnswer('count_copies', { group_id: groupId }, COPIES_MS);
+  const { data: answer, problem, refresh } = useQuery('count_copies', { group_id: groupId }, COPIES_MS);
   const warnings = problem ? [] : copyWarnings(answer);
   useEffect(() => {
     if (warnings.length > 0) void refresh();

@@ -4,8 +4,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { ask } from '../api/server.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
+import { rpc } from '../api/server.ts';
 
 /** The most concurrent requests. A browser has six connections to a server, and the page needs the others. */
 const AT_ONCE = 3;
@@ -26,7 +26,7 @@ export function Thumbnail({ groupId, entry }: { groupId: Id; entry: EntryRow }) 
     setImage(null);
     if (kind !== 'file' || !file || !mayHaveThumbnail(entry)) return;
     return whenNear(element.current!, async (signal) => {
-      setImage((await ask('read_thumbnail', { group_id: groupId, path }, { signal })).image);
+      setImage((await rpc('read_thumbnail', { group_id: groupId, path }, { signal })).image);
     });
   }, [groupId, path, file?.sha1]);
   return (

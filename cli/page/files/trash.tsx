@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { rpc } from '../api/server.ts';
+import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { groups } from '../state/store.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
@@ -22,10 +22,10 @@ export function TrashView({ groupId }: { groupId: Id }) {
   // The dialog belongs to no row, because its row may leave the list while it is open.
   const [chosen, setChosen] = useState<TrashRow | null>(null);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
-  const { answer, problem, refresh } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
+  const { data: answer, problem, refresh } = useQuery('list_trash', { group_id: groupId, limit }, REFRESH_MS);
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
-    if (await attempt(() => ask('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`))
+    if (await attempt(() => rpc('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`))
       void warnOfSuspendedLinks(groupId, path);
     await refresh();
     setIsBusy(false);

@@ -3,14 +3,14 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Activity, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';
-import { type AnswerError, ask } from '../api/server.ts';
+import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
 
-const WORDS: Readonly<Record<UndoPlan['effect'], (path: string) => { preview: string; done: string }>> = {
+const MESSAGES: Readonly<Record<UndoPlan['effect'], (path: string) => { preview: string; done: string }>> = {
   delete: (path) => ({ preview: `This deletes ${path} for everybody.`, done: `Deleted ${path}.` }),
   restore: (path) => ({ preview: `This brings ${path} back for everybody.`, done: `Restored ${path}.` }),
   earlier_version: (path) => ({
@@ -37,16 +37,16 @@ interface UndoProps {
 
 export function UndoDialog({ groupId, row, label, onClose }: UndoProps): JSX.Element {
   const [preview, setPreview] = useState<string | null>(null);
-  const [problem, setProblem] = useState<AnswerError | null>(null);
+  const [problem, setProblem] = useState<RequestError | null>(null);
   const undo = async (dry_run: boolean): Promise<string> => {
-    const { effect, path } = await ask('undo_change', { group_id: groupId, key: row.key, at: row.at, dry_run });
+    const { effect, path } = await rpc('undo_change', { group_id: groupId, key: row.key, at: row.at, dry_run });
     if (!dry_run) void warnOfSuspendedLinks(groupId, path);
-    return WORDS[effect](path)[dry_run ? 'preview' : 'done'];
+    return MESSAGES[effect](path)[dry_run ? 'preview' : 'done'];
   };
   useEffect(() => void undo(true).then(setPreview, setProblem), []);
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      tell(await undo(false));
+      showNotice(await undo(false));
       onClose();
     }),
   );

@@ -3,9 +3,9 @@
 import type { Id } from '../../../codec/ids.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { fileNameOf } from '../../render/paths.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -21,10 +21,10 @@ interface VersionsProps {
 
 export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProps) {
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
-  const { answer, problem, refresh } = useAnswer('list_versions', ref, REFRESH_MS);
+  const { data: answer, problem, refresh } = useQuery('list_versions', ref, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   const restore = (version: number) =>
-    attempt(() => ask('restore_file', { ...ref, version }), `Restored version ${version}.`)
+    attempt(() => rpc('restore_file', { ...ref, version }), `Restored version ${version}.`)
       .then(refresh)
       .then(reloadListings);
   return (

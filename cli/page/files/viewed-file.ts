@@ -1,12 +1,12 @@
 // A group's file for the viewer, whether it is on this computer or only in the group.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { ask, request } from '../api/server.ts';
-import { childrenOf } from '../state/listing.ts';
+import { request, rpc } from '../api/server.ts';
 import { hrefTo } from '../state/store.ts';
-import { addressOf } from '../viewer/address.ts';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
-import type { Neighbour, ViewedFile } from '../viewer/source.tsx';
+import type { ViewedFile, ReferencedFile } from '../viewer/source.tsx';
+import { directoryQuery } from '../state/listing.ts';
+import { viewerUrlOf } from '../viewer/address.ts';
 
 export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
   const { path, size, changed_at, file } = entry;
@@ -17,7 +17,7 @@ export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
     size,
     key: JSON.stringify([path, size, changed_at, file?.sha1, entry.local_path, entry.state]),
     locate: async () => (await request<{ url: string }>('POST', '/preview', { body })).url,
-    convert: isGroups ? (signal) => ask('read_thumbnail', { group_id, path, large: true }, { signal }) : null,
+    convert: isGroups ? (signal) => rpc('read_thumbnail', { group_id, path, large: true }, { signal }) : null,
     resolve: (url) => {
       const other = resolveRelative(path, url);
       return other === null ? null : neighbourAt(group_id, other, other === '' || /(^|\/)\.{0,2}$/.test(url));
@@ -25,13 +25,13 @@ export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
   };
 }
 
-function neighbourAt(group_id: Id, path: string, isDirectory: boolean): Neighbour {
+function neighbourAt(group_id: Id, path: string, isDirectory: boolean): ReferencedFile {
   return {
-    href: isDirectory ? hrefTo('group', group_id, 'files', ...path.split('/')) : addressOf(path),
+    href: isDirectory ? hrefTo('group', group_id, 'files', ...path.split('/')) : viewerUrlOf(path),
     find: async (signal) => {
-      const { entries } = await ask(
+      const { entries } = await rpc(
         'list_entries',
-        { group_id, ...childrenOf(path), scope: 'entry', after: null },
+        { group_id, ...directoryQuery(path), scope: 'entry', after: null },
         { signal },
       );
       return entries[0]?.kind === 'file' ? viewedFileOf(group_id, entries[0]) : null;

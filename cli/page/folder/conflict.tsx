@@ -5,7 +5,7 @@ import { previewKindOf } from '../../../codec/http/file-types.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { lastNameOf } from '../../render/paths.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { viewedFileOf } from '../files/viewed-file.ts';
 import { reloadListings, useEntry } from '../state/listing.ts';
 import { personName } from '../state/names.ts';
@@ -14,7 +14,7 @@ import { Content } from '../viewer/content.tsx';
 import { changedLines } from '../viewer/formats/line-diff.ts';
 import { readText, TEXT_BYTES_MAX, useLoaded, type ViewedFile } from '../viewer/source.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 /** Unchanged lines that are shown around a change. */
@@ -46,8 +46,8 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
   const resolve = async (keep: 'original' | 'copy' | 'both') => {
     setIsBusy(true);
     await attempt(async () => {
-      const kept = await ask('resolve_conflict', { group_id: groupId, path, keep });
-      tell(keep === 'both' ? `Kept both. The copy is now ${kept.path}.` : `Resolved the conflict in ${original}.`);
+      const kept = await rpc('resolve_conflict', { group_id: groupId, path, keep });
+      showNotice(keep === 'both' ? `Kept both. The copy is now ${kept.path}.` : `Resolved the conflict in ${original}.`);
       reloadListings();
       onResolved();
       onClose();

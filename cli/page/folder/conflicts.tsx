@@ -6,7 +6,7 @@ import { groupName } from '../state/names.ts';
 import { lazy } from '../viewer/lazy.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { Some } from '../widgets/some.tsx';
+import { CardList } from '../widgets/some.tsx';
 
 /** Loaded lazily, since it uses the viewer's code. */
 const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);
@@ -71,7 +71,7 @@ export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
       {showsList && (
         <Dialog title={`Conflicts in ${groupName(groupId)}`} onClose={() => setShowsList(false)}>
           <p>Both versions of each file were kept. Compare them, and choose which to keep.</p>
-          <Some rows={conflicts}>
+          <CardList rows={conflicts}>
             {(conflict) => (
               <li key={conflict.path}>
                 <span class="name">
@@ -81,7 +81,7 @@ export function Conflicts({ groupId, conflicts: listed, onChanged }: Props) {
                 {compareButton(conflict)}
               </li>
             )}
-          </Some>
+          </CardList>
         </Dialog>
       )}
       {compared && (

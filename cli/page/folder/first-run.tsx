@@ -2,18 +2,18 @@
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { AtLogin } from '../../desktop/web/answers.ts';
-import { AnswerError, ask, request } from '../api/server.ts';
+import { request, RequestError, rpc } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { Loading } from '../state/live.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
-import { computer, go, groups, groupsProblem, refreshDaemon, refreshGroups } from '../state/store.ts';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { computer, groups, groupsProblem, refreshDaemon, refreshGroups, navigate } from '../state/store.ts';
+import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderField } from './folder-field.tsx';
 import { inHome, proposeTopFolder, TopFolderField } from './top-folder.tsx';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 
 export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
 /** Holds the unfinished step, so that closing the tab does not skip starting at login. */
@@ -46,16 +46,16 @@ export async function logInAndSetUp(
   logIn: () => Promise<string | null>,
 ): Promise<void> {
   let next: FirstRun | null = null;
-  forgetErrors(null);
+  clearErrorNotices(null);
   firstRun.value = { step: 'entering' };
   try {
     const groupId = await logIn();
     await checkGeneratedPassword({ userId: user.user_id, given: user.password });
-    const roots = await ask('list_folder_roots', {}).catch(() => null);
+    const roots = await rpc('list_folder_roots', {}).catch(() => null);
     if (!roots?.folders.length) next = { step: 'folder', groupId };
     await refreshDaemon();
     await refreshGroups();
-    if (groupId !== null) go('group', groupId);
+    if (groupId !== null) navigate('group', groupId);
   } finally {
     firstRun.value = next;
   }
@@ -95,7 +95,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
   const [named, setNamed] = useState<ReadonlyMap<string, string>>(new Map());
   useEffect(() => {
     const propose = async () => {
-      const { groups: own } = await ask('list_own_groups', {});
+      const { groups: own } = await rpc('list_own_groups', {});
       return own.length === 0 || own.some(({ team }) => team) ? await proposeTopFolder() : null;
     };
     void propose()
@@ -132,7 +132,7 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
     );
   }
   const finish = async () => {
-    const { path, notes } = await ask('set_top_folder', { path: top });
+    const { path, notes } = await rpc('set_top_folder', { path: top });
     advance({ step: 'at-login', folder: path!, note: notes.join(' ') });
   };
   return (
@@ -169,20 +169,20 @@ function GroupFolderStep({ groupIds, onSynced, children }: GroupFolderProps) {
   const [groupId, setGroupId] = useState(groupIds.find((id) => id === firstRun.value?.groupId) ?? groupIds[0]!);
   const [typed, setPath] = useState<string | null>(null);
   const name = groupName(groupId);
-  const newName = directoryName(name, []);
+  const newName = safeDirectoryName(name, []);
   const path = typed ?? inHome(newName);
   const firstSync = useFirstSync();
   const sync = async () => {
     if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
       const suggestion = 'Choose a folder inside it.';
-      throw new AnswerError({
+      throw new RequestError({
         code: 'INVALID_ARGUMENT',
         message: 'That would share your whole home folder',
         suggestion,
       });
     }
     if (!(await firstSync.start(groupId, path))) return;
-    go('group', groupId);
+    navigate('group', groupId);
     onSynced(groupId, path);
   };
   return (
@@ -244,7 +244,7 @@ interface StepProps {
 /** One step's form. Its first control has the focus, so that Enter submits. */
 function Step({ title, action, onSubmit, children }: StepProps) {
   const form = useRef<HTMLFormElement>(null);
-  const { isBusy, submit } = useSubmit(async () => (await attempt(onSubmit)) && forgetErrors(null));
+  const { isBusy, submit } = useSubmit(async () => (await attempt(onSubmit)) && clearErrorNotices(null));
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), []);
   return (
     <>

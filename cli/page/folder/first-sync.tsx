@@ -2,26 +2,19 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
-import type { Comparison, FirstSync } from '../../../codec/control/preview-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import {
-  comparisonNotes,
-  describeFinding,
-  firstFetchText,
-  firstSyncWarnings,
-  gitignoreOffer,
-  offerText,
-} from '../../render/first-sync.ts';
-import { ask } from '../api/server.ts';
+import { comparisonNotes, describeFinding, firstFetchText, firstSyncWarnings, gitignoreOffer, selectionOfferText } from '../../render/first-sync.ts';
 import { groupName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { choose } from '../widgets/question.tsx';
+import type { DirectoryComparison, FirstSyncPreview } from '../../../codec/control/preview-api.ts';
+import { rpc } from '../api/server.ts';
 
 interface Question {
   readonly groupId: Id;
   readonly path: string;
-  readonly first: FirstSync;
+  readonly first: FirstSyncPreview;
   readonly title: string;
   readonly remarks: readonly string[];
   /** The directory is probably the wrong one, so going back is the main button. */
@@ -35,7 +28,7 @@ export interface FirstSyncFlow {
   /**
    * Starts syncing, after a prompt if the directory has files or the group does not fit.
    * @returns false if the user went back.
-   * @throws AnswerError
+   * @throws RequestError
    */
   readonly start: (groupId: Id, path: string) => Promise<boolean>;
 }
@@ -49,29 +42,29 @@ export function useFirstSync(): FirstSyncFlow {
     const { remarks, selection } = first ? await whatFits(groupId, path) : { remarks: [], selection: null };
     const mustAsk = first !== null && first.files + remarks.length > 0;
     if (mustAsk && !(await confirm({ groupId, path, first, remarks, title: `Sync ${shortPath(path)}?` }))) return false;
-    await ask('sync', { group_id: groupId, path, selection, paused: null });
+    await rpc('sync', { group_id: groupId, path, selection, paused: null });
     return true;
   };
   return { dialog: open && <FirstSyncDialog key={open.path} {...open} />, confirm, start };
 }
 
 /** Previews a first sync, after offering to apply the directory's .gitignore. */
-async function previewWithOffer(group_id: Id, path: string): Promise<FirstSync | null> {
-  const { first } = await ask('preview_sync', { group_id, path });
+async function previewWithOffer(group_id: Id, path: string): Promise<FirstSyncPreview | null> {
+  const { first } = await rpc('preview_sync', { group_id, path });
   if (!first?.unused_gitignore?.may_turn_on) return first;
   const choices = ['Sync them too', 'Leave them out'];
   const offer = gitignoreOffer(groupName(group_id), shortPath(path));
   if ((await choose('Files that git ignores', offer, choices)) !== choices[1]) return first;
-  await ask('use_gitignore', { group_id, on: true });
-  return (await ask('preview_sync', { group_id, path })).first;
+  await rpc('use_gitignore', { group_id, on: true });
+  return (await rpc('preview_sync', { group_id, path })).first;
 }
 
 async function whatFits(group_id: Id, path: string): Promise<{ remarks: string[]; selection: Selection | null }> {
   // Trackers of an earlier release have no totals.
-  const fetch = await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null);
+  const fetch = await rpc('preview_fetch', { group_id, path, selection: null }).catch(() => null);
   if (fetch?.fits !== false) return { remarks: [], selection: null };
   const part = fetch.offer
-    ? [offerText(fetch.offer), 'Only that part will sync. You can change this in Settings.']
+    ? [selectionOfferText(fetch.offer), 'Only that part will sync. You can change this in Settings.']
     : [];
   return { remarks: [firstFetchText(groupName(group_id), fetch), ...part], selection: fetch.offer?.selection ?? null };
 }
@@ -83,7 +76,7 @@ interface DialogProps extends Question {
 function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onAnswer }: DialogProps) {
   const [isComparing, setIsComparing] = useState(first.files > 0);
   const [progress, setProgress] = useState<number | null>(null);
-  const [comparison, setComparison] = useState<Comparison | null>(null);
+  const [comparison, setComparison] = useState<DirectoryComparison | null>(null);
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
     if (!isComparing) return;
@@ -91,7 +84,7 @@ function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onA
     setProgress(null);
     setComparison(null);
     setProblem(null);
-    void ask(
+    void rpc(
       'compare_directory',
       { group_id: groupId, path },
       { signal: abort.signal, onEvent: ({ files_done, files }) => setProgress(files_done / files) },
@@ -133,7 +126,7 @@ function FirstSyncDialog({ groupId, path, first, title, remarks, isDoubtful, onA
   );
 }
 
-function Findings({ comparison }: { comparison: Comparison }) {
+function Findings({ comparison }: { comparison: DirectoryComparison }) {
   return (
     <>
       <ul class="findings" aria-label="Your files, compared with the group">

@@ -1,7 +1,7 @@
 // Choosing a directory of this computer for a group's folder or the top folder.
 import { useId } from 'preact/hooks';
 import { computer } from '../state/store.ts';
-import { Chooser } from '../widgets/chooser.tsx';
+import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 
 interface ChoiceProps {
@@ -13,7 +13,7 @@ interface ChoiceProps {
 /** A directory picker. It offers neither the home directory nor the root. */
 export function FolderChooser({ newName, onChosen }: ChoiceProps) {
   return (
-    <Chooser start="" onFile={null}>
+    <PathChooser start="" onFile={null}>
       {({ path, parent, entries }) => (
         <>
           {parent !== null && path !== computer.value?.home && (
@@ -22,13 +22,13 @@ export function FolderChooser({ newName, onChosen }: ChoiceProps) {
             </button>
           )}
           {entries.every(({ name }) => name !== newName) && (
-            <button type="button" onClick={() => onChosen(within(path, newName))}>
+            <button type="button" onClick={() => onChosen(joinLocalPath(path, newName))}>
               New folder “{newName}” here
             </button>
           )}
         </>
       )}
-    </Chooser>
+    </PathChooser>
   );
 }
 
@@ -63,7 +63,7 @@ export function FolderField({ label, path, newName, onChosen }: ChoiceProps & { 
   );
 }
 
-export function within(folder: string, name: string): string {
+export function joinLocalPath(folder: string, name: string): string {
   const separator = folder.includes('\\') ? '\\' : '/';
   return folder.endsWith(separator) ? folder + name : folder + separator + name;
 }

@@ -2,15 +2,14 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { liftingText, matchesText, noMatchText, withSeparators } from '../../render/ignore-rules.ts';
+import { matchesText, noMatchText, ruleRemovalWarning, normalizeRuleSeparators } from '../../render/ignore-rules.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
 import { LastCopies } from '../state/last-copies.tsx';
-import { childrenOf, useListing } from '../state/listing.ts';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { useListing, directoryQuery } from '../state/listing.ts';
+import { Loading, useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
@@ -18,6 +17,7 @@ import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import type { SyncedFolder } from './team-folder.tsx';
+import { rpc } from '../api/server.ts';
 
 const REFRESH_MS = 10_000;
 
@@ -35,7 +35,7 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
   };
   const stop = () =>
     attempt(
-      () => ask('unsync', { group_id: groupId }),
+      () => rpc('unsync', { group_id: groupId }),
       'The folder no longer syncs. Its files stay on this computer.',
     ).then(onChanged);
   return (
@@ -83,7 +83,7 @@ interface DirectoriesProps {
 function Directories(props: DirectoriesProps) {
   const { groupId, directory, selection, onSelect } = props;
   const [expanded, setExpanded] = useState<string | null>(null);
-  const { listing, problem, showMore } = useListing(groupId, childrenOf(directory));
+  const { listing, problem, showMore } = useListing(groupId, directoryQuery(directory));
   if (listing === null) return <Loading problem={problem} />;
   const paths = listing.entries
     .filter(({ kind, state }) => kind === 'directory' && state !== 'ignored')
@@ -134,7 +134,7 @@ function Directories(props: DirectoriesProps) {
 
 /** Converts typed text to a rule. A pasted path inside the folder becomes the rule for that path. */
 function ruleOf(typed: string, root: string | null): string {
-  const text = withSeparators(
+  const text = normalizeRuleSeparators(
     typed
       .normalize()
       .trim()
@@ -149,7 +149,7 @@ function ruleOf(typed: string, root: string | null): string {
 async function confirmLifting(groupId: Id, pattern: string): Promise<boolean> {
   const choices = ['Go back', 'Share them'];
   return (
-    (await choose(`Share the files that match ${pattern}?`, liftingText(groupName(groupId), [pattern]), choices)) ===
+    (await choose(`Share the files that match ${pattern}?`, ruleRemovalWarning(groupName(groupId), [pattern]), choices)) ===
     choices[1]
   );
 }
@@ -158,7 +158,7 @@ async function confirmLifting(groupId: Id, pattern: string): Promise<boolean> {
 export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManager: boolean; root: string | null }) {
   const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
-  const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
+  const { data: answer, problem, refresh } = useQuery('ignore', unchanged, REFRESH_MS);
   const [pattern, setPattern] = useState('');
   const [outcome, setOutcome] = useState('');
   const [isForAll, setIsForAll] = useState(false);
@@ -167,11 +167,11 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
     const local = isSynced && !isForAll;
     if (rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule.slice(1)))) return;
     await attempt(async () => {
-      await ask('ignore', { ...unchanged, add: [rule], local });
+      await rpc('ignore', { ...unchanged, add: [rule], local });
       setPattern('');
       // Counting would make a gateway read the whole group for one request.
       if (isGateway) return setOutcome(`Added ${rule}.`);
-      const [count = null] = (await ask('count_matches', { group_id: groupId, patterns: [rule] })).counts;
+      const [count = null] = (await rpc('count_matches', { group_id: groupId, patterns: [rule] })).counts;
       setOutcome(count === 0 ? noMatchText(rule) : `Added ${rule}${matchesText(count)}.`);
     });
     await refresh();
@@ -179,10 +179,10 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
   const remove = async (rule: string, local: boolean) => {
     if (!rule.startsWith('!') && !local && !(await confirmLifting(groupId, rule))) return;
     await attempt(async () => {
-      await ask('ignore', { ...unchanged, remove: [rule], local });
+      await rpc('ignore', { ...unchanged, remove: [rule], local });
       setOutcome(`Removed ${rule}.`);
       await refresh();
-      const found = isSynced ? await ask('preview_confirm', { group_id: groupId }).catch(() => null) : null;
+      const found = isSynced ? await rpc('preview_confirm', { group_id: groupId }).catch(() => null) : null;
       const count = found ? found.waiting.length + found.more : 0;
       if (count > 0)
         setOutcome(

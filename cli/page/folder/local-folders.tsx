@@ -1,29 +1,29 @@
 // The folders of this computer: two-way, receive-only and send-only.
 
-import { plainText } from '../../../codec/causes/causes.ts';
+import { reasonTextForPage } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
-import { useAnswer } from '../state/live.tsx';
+import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { hrefTo } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { summaryOf } from './troubles.ts';
+import { folderSummaryOf } from './troubles.ts';
 
 const REFRESH_MS = 3_000;
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
 export function LocalFolders() {
-  const { answer, refresh } = useAnswer('list_folders', {}, REFRESH_MS);
+  const { data: answer, refresh } = useQuery('list_folders', {}, REFRESH_MS);
   const folders = answer?.folders ?? [];
   const hasKept = folders.some(({ mode }) => mode === 'receive');
-  const kept = useAnswer('show_kept', hasKept ? {} : null, REFRESH_MS).answer?.kept ?? [];
+  const kept = useQuery('show_kept', hasKept ? {} : null, REFRESH_MS).data?.kept ?? [];
   if (folders.length === 0) return null;
   return (
     <>
@@ -38,7 +38,7 @@ export function LocalFolders() {
               <span class="name">
                 <a href={hrefTo('group', group_id)}>{groupName(group_id)}</a>
                 <span class="quiet">
-                  {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : summaryOf(folder)}
+                  {shortPath(path)} · {DIRECTIONS[mode]} · {quota ? sentenceOf(quota) : folderSummaryOf(folder)}
                 </span>
               </span>
               {mode !== 'two-way' && <StopButton folder={folder} onStopped={refresh} />}
@@ -65,7 +65,7 @@ function StopButton({
   onStopped: () => Promise<void>;
 }) {
   const isKept = mode === 'receive';
-  const stop = () => (isKept ? ask('unkeep', { group_id }) : ask('unwatch', { group_id, path }));
+  const stop = () => (isKept ? rpc('unkeep', { group_id }) : rpc('unwatch', { group_id, path }));
   return (
     <ConfirmButton
       action="Stop"
@@ -84,7 +84,7 @@ function StopButton({
 
 function sentenceOf({ files, missing, used, room, state, reason, cause, args }: Kept): string {
   const size = room === null ? formatSize(used) : `${formatSize(used)} of ${formatSize(room)}`;
-  const why = reason === null ? null : plainText({ message: reason, cause, args });
+  const why = reason === null ? null : reasonTextForPage({ message: reason, cause, args });
   const rest = state === 'fetching' ? `, ${missing} to come` : why === null ? '' : ` · ${why}`;
   return `${plural(files, 'file')}, ${size}${rest}`;
 }

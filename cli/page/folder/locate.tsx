@@ -1,13 +1,13 @@
 // The two ways to continue with a folder that is missing: name its new place, or fetch its files into the old one.
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
 import { computer } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
-import { Chooser } from '../widgets/chooser.tsx';
+import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { type FirstSyncFlow, useFirstSync } from './first-sync.tsx';
 
@@ -22,8 +22,8 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
   const continueIn = (path: string) =>
     attempt(async () => {
       if (!(await isConfirmed(folder, path, confirm))) return;
-      await ask('sync', { group_id, path, selection: null, paused: null });
-      tell(`${shortPath(path)} now syncs with ${groupName(group_id)}.`);
+      await rpc('sync', { group_id, path, selection: null, paused: null });
+      showNotice(`${shortPath(path)} now syncs with ${groupName(group_id)}.`);
       await onChanged();
       reloadListings();
     });
@@ -36,13 +36,13 @@ export function MissingFolderButtons({ folder, onChanged }: FolderProps) {
         {(close) => (
           <Dialog title={`Where is the folder of ${groupName(group_id)} now?`} onClose={close}>
             <p>It used to be at {shortPath(folder.path)}. Open it below, then choose “Use this folder”.</p>
-            <Chooser start="" onFile={null}>
+            <PathChooser start="" onFile={null}>
               {({ path }) => (
                 <button type="button" disabled={path === computer.value?.home} onClick={() => continueIn(path)}>
                   Use this folder
                 </button>
               )}
-            </Chooser>
+            </PathChooser>
           </Dialog>
         )}
       </DialogButton>
@@ -63,7 +63,7 @@ async function isConfirmed(
   const place = shortPath(path);
   const name = groupName(group_id);
   const arrival = `The files of ${name} will be downloaded into ${place}. Changes that the missing folder had not synced yet will not be there.`;
-  const { first } = await ask('preview_sync', { group_id, path, ...(path === before && { anyway: true }) }).catch(
+  const { first } = await rpc('preview_sync', { group_id, path, ...(path === before && { anyway: true }) }).catch(
     (error) => {
       // An older daemon does not know `anyway`.
       if (path === before) return { first: null };

@@ -1,26 +1,26 @@
 // A synced folder's status line, with what needs a decision, and the offer to start syncing.
 import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { heldChanges } from '../../../codec/control/hold-text.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { directoryName } from '../../../codec/text/directory-name.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { DEVICE_REASONS } from '../../render/folder-status.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
-import { useAnswer } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { Icon, type IconName } from '../widgets/icons.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { Conflicts } from './conflicts.tsx';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderChooser } from './folder-field.tsx';
-import { TroubleList } from './trouble-list.tsx';
-import { summaryOf, type Trouble } from './troubles.ts';
 import { WaitingFiles } from './waiting-files.tsx';
+import { formatHeldChanges } from '../../../codec/control/hold-text.ts';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
+import { ProblemList } from './trouble-list.tsx';
+import { folderSummaryOf, type FolderProblem } from './troubles.ts';
 
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
@@ -37,25 +37,25 @@ const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
 
 interface StatusProps {
   readonly folder: SyncedFolder;
-  readonly troubles: readonly Trouble[];
+  readonly problems: readonly FolderProblem[];
   /** The daemon did not respond to the last request. */
   readonly isStale: boolean;
   readonly onChanged: () => Promise<void>;
 }
 
-export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps) {
+export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps) {
   const { group_id, path, status, devices, conflict_files } = folder;
   const [showsDevices, setShowsDevices] = useState(false);
   const isPaused = status === 'paused';
   const pause = () =>
-    attempt(() => ask('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
+    attempt(() => rpc('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
   const decide = (action: 'confirm' | 'undo') =>
-    attempt(() => ask('guard', { group_id, action, only_held: true })).then(onChanged);
-  const isStopped = troubles[0]?.severity === 'stopped';
+    attempt(() => rpc('guard', { group_id, action, only_held: true })).then(onChanged);
+  const isStopped = problems[0]?.severity === 'stopped';
   const summary = (
     <span class="name">
       <span class="if-wide">Your folder </span>
-      <b title={path}>{shortPath(path)}</b>: {isStale ? 'status unknown' : summaryOf(folder)}
+      <b title={path}>{shortPath(path)}</b>: {isStale ? 'status unknown' : folderSummaryOf(folder)}
     </span>
   );
   if (isStale || isStopped) {
@@ -65,7 +65,7 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
           <Icon name="folder" />
           {summary}
         </div>
-        {!isStale && <TroubleList folder={folder} troubles={troubles} onChanged={onChanged} />}
+        {!isStale && <ProblemList folder={folder} problems={problems} onChanged={onChanged} />}
       </div>
     );
   }
@@ -88,18 +88,18 @@ export function StatusLine({ folder, troubles, isStale, onChanged }: StatusProps
         </button>
       </div>
       {isPaused && <p class="quiet consequence">No changes are sent or received until you resume.</p>}
-      <TroubleList folder={folder} troubles={troubles} onChanged={onChanged} />
+      <ProblemList folder={folder} problems={problems} onChanged={onChanged} />
       {folder.held && (
         <div class="team-folder decision" role="alert">
           <Icon name="warning" />
           <span class="name">
             <b>Did you mean to change so many files?</b>
-            <span class="quiet">{heldChanges(folder.held)}. The others have not received these changes.</span>
+            <span class="quiet">{formatHeldChanges(folder.held)}. The others have not received these changes.</span>
           </span>
           <ConfirmButton
             action="Publish"
             of="these changes"
-            question={`Apply these changes (${heldChanges(folder.held)}) for everybody in ${groupName(group_id)}?`}
+            question={`Apply these changes (${formatHeldChanges(folder.held)}) for everybody in ${groupName(group_id)}?`}
             onYes={() => decide('confirm')}
           />
           <button type="button" onClick={() => decide('undo')}>
@@ -145,13 +145,13 @@ export function SyncOffer({
   onChanged: () => Promise<void>;
 }) {
   const [isOpen, setIsOpen] = useState(false);
-  const { answer: totals } = useAnswer('count_copies', isOpen ? { group_id: groupId } : null, TOTALS_MS);
+  const { data: totals } = useQuery('count_copies', isOpen ? { group_id: groupId } : null, TOTALS_MS);
   const firstSync = useFirstSync();
   const name = groupName(groupId);
   const start = async (folder: string) => {
     setIsOpen(false);
     await attempt(async () => {
-      if (await firstSync.start(groupId, folder)) tell(`${shortPath(folder)} now syncs with ${name}.`);
+      if (await firstSync.start(groupId, folder)) showNotice(`${shortPath(folder)} now syncs with ${name}.`);
     });
     await refresh();
   };
@@ -171,7 +171,7 @@ export function SyncOffer({
             {totals && totals.files > 0 && ` (${formatSize(totals.size)})`} are downloaded into this folder. Whatever
             you add, edit, rename or delete there changes for everybody in the group.
           </p>
-          <FolderChooser newName={directoryName(name, [])} onChosen={start} />
+          <FolderChooser newName={safeDirectoryName(name, [])} onChosen={start} />
         </Dialog>
       )}
       {firstSync.dialog}

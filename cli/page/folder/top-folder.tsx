@@ -3,18 +3,18 @@ import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { directoryName } from '../../../codec/text/directory-name.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { looseText, whyWaiting } from '../../render/arrivals.ts';
-import { ask } from '../api/server.ts';
-import { useAnswer } from '../state/live.tsx';
+import { whyWaiting, looseFilesText } from '../../render/arrivals.ts';
 import { personLabel, serverName } from '../state/names.ts';
 import { computer, hrefTo, refreshGroups } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { FolderField, within } from './folder-field.tsx';
+import { FolderField, joinLocalPath } from './folder-field.tsx';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
 
 const REFRESH_MS = 3_000;
 const STORAGE_KEY = 'mini-torrent postponed groups';
@@ -25,26 +25,26 @@ const DEFAULT_NAME = 'Team folders';
 const postponed = signal<readonly string[] | null>(null);
 
 export function inHome(name: string): string {
-  return within(computer.value?.home ?? '', name);
+  return joinLocalPath(computer.value?.home ?? '', name);
 }
 
 /**
  * Returns the default path of the top folder.
- * @throws AnswerError; PROTOCOL_VERSION if the server is too old for a top folder.
+ * @throws RequestError; PROTOCOL_VERSION if the server is too old for a top folder.
  */
 export async function proposeTopFolder(): Promise<string> {
-  const { display_name } = await ask('find_display_name', { of: { kind: 'server' } });
-  return inHome(directoryName(display_name ?? DEFAULT_NAME, []));
+  const { display_name } = await rpc('find_display_name', { of: { kind: 'server' } });
+  return inHome(safeDirectoryName(display_name ?? DEFAULT_NAME, []));
 }
 
 export function TopFolderField({ path, onInput }: { path: string; onInput: (path: string) => void }) {
-  const newName = directoryName(serverName.value ?? DEFAULT_NAME, []);
+  const newName = safeDirectoryName(serverName.value ?? DEFAULT_NAME, []);
   return <FolderField label="Folder for your groups" path={path} newName={newName} onChosen={onInput} />;
 }
 
 /** The banner of waiting groups, above every view but "This computer". */
 export function WaitingBar() {
-  const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
+  const { data: answer, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
   const hidden = postponed.value ?? localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
   const postpone = (groupId: Id) => {
     postponed.value = [...hidden, groupId];
@@ -63,7 +63,7 @@ interface WaitingProps {
 function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
   if (waiting.length === 0) return null;
   const accept = ({ group_id, display_name }: WaitingGroup) =>
-    attempt(() => ask('accept_group', { group_id }), `${display_name ?? group_id} now syncs with this computer.`)
+    attempt(() => rpc('accept_group', { group_id }), `${display_name ?? group_id} now syncs with this computer.`)
       .then(onChanged)
       .then(refreshGroups);
   return (
@@ -103,14 +103,14 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
 
 /** The top folder's section of "This computer". */
 export function TopFolderSettings() {
-  const { answer, refresh } = useAnswer('show_top_folder', {}, REFRESH_MS);
+  const { data: answer, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
   /** null: the dialog is closed. */
   const [typed, setTyped] = useState<string | null>(null);
   if (answer === null) return null;
   const { path, state, waiting, loose, notes } = answer;
   const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
   const set = async (to: string | null) => {
-    if (await attempt(() => ask('set_top_folder', { path: to }))) setTyped(null);
+    if (await attempt(() => rpc('set_top_folder', { path: to }))) setTyped(null);
     await refresh();
   };
   return (
@@ -126,7 +126,7 @@ export function TopFolderSettings() {
             {state === 'missing' && (
               <span class="quiet">That folder cannot be found. Connect its disk, or choose its new place.</span>
             )}
-            {loose.length > 0 && <span class="quiet">{looseText(loose)}</span>}
+            {loose.length > 0 && <span class="quiet">{looseFilesText(loose)}</span>}
             {notes.length > 0 && <span class="quiet">{notes.join(' ')}</span>}
           </span>
           {path !== null && (

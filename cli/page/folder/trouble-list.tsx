@@ -2,37 +2,37 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
-import { ask, request } from '../api/server.ts';
-import { hrefOf } from '../files/files.tsx';
+import { request, rpc } from '../api/server.ts';
 import { useLinks } from '../files/links.tsx';
-import { go, refreshGroups } from '../state/store.ts';
+import { refreshGroups, navigate } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { type FolderProps, MissingFolderButtons } from './locate.tsx';
-import type { Trouble } from './troubles.ts';
+import { directoryHref } from '../files/files.tsx';
+import type { FolderProblem } from './troubles.ts';
 
 const SHOWN_AT_FIRST = 3;
 const SHOWN_STEP = 50;
 
-export function TroubleList({ troubles, ...props }: FolderProps & { readonly troubles: readonly Trouble[] }) {
+export function ProblemList({ problems, ...props }: FolderProps & { readonly problems: readonly FolderProblem[] }) {
   const [count, setCount] = useState(SHOWN_AT_FIRST);
   return (
     <>
-      {troubles.slice(0, count).map((trouble) => (
-        <div key={trouble.title ?? trouble.text} class={`team-folder decision is-${trouble.severity}`} role="alert">
-          <Icon name={trouble.severity === 'waiting' ? 'clock' : 'warning'} />
+      {problems.slice(0, count).map((problem) => (
+        <div key={problem.title ?? problem.text} class={`team-folder decision is-${problem.severity}`} role="alert">
+          <Icon name={problem.severity === 'waiting' ? 'clock' : 'warning'} />
           <span class="name">
-            {trouble.title && <b>{trouble.title}</b>}
-            <Files groupId={props.folder.group_id} paths={trouble.files} />
-            <span class="quiet">{trouble.text}</span>
+            {problem.title && <b>{problem.title}</b>}
+            <Files groupId={props.folder.group_id} paths={problem.files} />
+            <span class="quiet">{problem.text}</span>
           </span>
-          {props.folder.mode === 'two-way' && <RemedyButton trouble={trouble} {...props} />}
+          {props.folder.mode === 'two-way' && <RemedyButton problem={problem} {...props} />}
         </div>
       ))}
-      {troubles.length > count && (
+      {problems.length > count && (
         <div class="team-folder decision">
           <button type="button" class="link" onClick={() => setCount(count + SHOWN_STEP)}>
-            Show more ({troubles.length - count})
+            Show more ({problems.length - count})
           </button>
         </div>
       )}
@@ -46,7 +46,7 @@ function Files({ groupId, paths }: { groupId: Id; paths: readonly string[] }) {
   return (
     <span class="affected">
       {paths.slice(0, count).map((path) => (
-        <a key={path} href={`${hrefOf(groupId, parentOf(path))}?${new URLSearchParams({ view: path })}`}>
+        <a key={path} href={`${directoryHref(groupId, parentOf(path))}?${new URLSearchParams({ view: path })}`}>
           {path}
         </a>
       ))}
@@ -59,20 +59,20 @@ function Files({ groupId, paths }: { groupId: Id; paths: readonly string[] }) {
   );
 }
 
-function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderProps & { readonly trouble: Trouble }) {
+function RemedyButton({ problem: { remedy, files }, folder, onChanged }: FolderProps & { readonly problem: FolderProblem }) {
   const { group_id } = folder;
   const reveal = () =>
     attempt(() => request('POST', '/reveal', { body: JSON.stringify({ group_id, path: files[0] }) }));
   const stop = async () => {
     if (
       !(await attempt(
-        () => ask('unsync', { group_id }),
+        () => rpc('unsync', { group_id }),
         'The folder no longer syncs. Its files stay on this computer.',
       ))
     )
       return;
     await refreshGroups();
-    go();
+    navigate();
   };
   const button = (text: string, onClick: () => void) => (
     <button type="button" class="quiet-button" onClick={onClick}>
@@ -85,7 +85,7 @@ function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderP
     case 'stop':
       return button('Stop syncing', stop);
     case 'select':
-      return button('Choose folders', () => go('group', group_id, 'settings'));
+      return button('Choose folders', () => navigate('group', group_id, 'settings'));
     case 'reveal':
       return button('Show in folder', reveal);
     case 'rename-at-gateway':
@@ -97,10 +97,10 @@ function RemedyButton({ trouble: { remedy, files }, folder, onChanged }: FolderP
 
 /** Opens the directory on the gateway's page, which can rename a file that this disk cannot store. */
 function GatewayLink({ groupId, directory }: { groupId: Id; directory: string }) {
-  const url = useLinks(groupId).answer?.gateway_url;
+  const url = useLinks(groupId).data?.gateway_url;
   if (!url) return null;
   return (
-    <a class="quiet-button" href={url + hrefOf(groupId, directory)} target="_blank" rel="noreferrer">
+    <a class="quiet-button" href={url + directoryHref(groupId, directory)} target="_blank" rel="noreferrer">
       Rename on the server
     </a>
   );

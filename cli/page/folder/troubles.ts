@@ -1,37 +1,37 @@
 // Converts a folder's status to the page's texts: each cause once, with its files and its remedy. Pure.
 import { causeOf, type Explanation, explain, hasCause } from '../../../codec/causes/causes.ts';
-import type { FolderRow, Waiting } from '../../../codec/control/folder-api.ts';
+import type { FolderRow, WaitingEntry } from '../../../codec/control/folder-api.ts';
 import { asSentence } from '../../../codec/text/sentence.ts';
 import { plural } from '../../render/numbers.ts';
 import { withSlashes } from '../../render/paths.ts';
 
-export interface Trouble extends Explanation {
+export interface FolderProblem extends Explanation {
   readonly files: string[];
 }
 
-type Status = Pick<FolderRow, 'troubles'> & { readonly waiting?: readonly Waiting[] | undefined };
+type Status = Pick<FolderRow, 'troubles'> & { readonly waiting?: readonly WaitingEntry[] | undefined };
 
 /**
  * Groups a folder's problems by cause. It omits what has its own place on the page: the guard's prompt, the files that
  * wait for a decision, and the server's outage.
  * @param isServerDown the outage banner is shown.
  */
-export function troublesOf(folder: Status, isServerDown: boolean): Trouble[] {
+export function folderProblemsOf(folder: Status, isServerDown: boolean): FolderProblem[] {
   const asked = new Set(folder.waiting?.map(({ path }) => path));
-  const byWords = new Map<string, Trouble>();
+  const byText = new Map<string, FolderProblem>();
   for (const { file, ...reason } of folder.troubles) {
     if (file === null ? hasCause(reason, 'held') : asked.has(file)) continue;
-    if (isServerDown && causeOf(reason)?.isOfOutage) continue;
-    const trouble = troubleAt(file, explain(reason));
-    if (trouble.severity === 'stopped') return [trouble];
-    const key = trouble.title ?? trouble.text;
-    if (!byWords.has(key)) byWords.set(key, trouble);
-    if (file !== null) byWords.get(key)!.files.push(file);
+    if (isServerDown && causeOf(reason)?.isOutage) continue;
+    const problem = problemAt(file, explain(reason));
+    if (problem.severity === 'stopped') return [problem];
+    const key = problem.title ?? problem.text;
+    if (!byText.has(key)) byText.set(key, problem);
+    if (file !== null) byText.get(key)!.files.push(file);
   }
-  return [...byWords.values()];
+  return [...byText.values()];
 }
 
-function troubleAt(file: string | null, { title, text, severity, remedy }: Explanation): Trouble {
+function problemAt(file: string | null, { title, text, severity, remedy }: Explanation): FolderProblem {
   // One file's failure does not show that the whole folder has stopped.
   const isOfFolder = file === null || severity !== 'stopped';
   return {
@@ -44,9 +44,9 @@ function troubleAt(file: string | null, { title, text, severity, remedy }: Expla
 }
 
 /** Returns the status text that follows "Your folder ~/Team:". */
-export function summaryOf(folder: FolderRow): string {
+export function folderSummaryOf(folder: FolderRow): string {
   const { status, pending } = folder;
-  const troubles = troublesOf(folder, false);
+  const troubles = folderProblemsOf(folder, false);
   if (troubles[0]?.severity === 'stopped') return 'not syncing';
   const rest = pending > 0 ? `, ${plural(pending, 'change')} to go` : '';
   const onlyWaits = troubles.length > 0 && folder.troubles.every((one) => explain(one).severity === 'waiting');

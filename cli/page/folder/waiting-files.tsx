@@ -1,15 +1,15 @@
 // The files that wait for their user's decision, each with "Publish" and "Keep private".
 import { useState } from 'preact/hooks';
-import type { Waiting } from '../../../codec/control/folder-api.ts';
+import type { WaitingEntry } from '../../../codec/control/folder-api.ts';
 import { anchoredRule } from '../../render/ignore-rules.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupName } from '../state/names.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
 const SHOWN_AT_FIRST = 5;
-const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
+const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   uncovered: 'A .gitignore file used to keep it private, but no longer covers it.',
   unapplied: 'It may be private: a .gitignore file for its folder could not be applied.',
   purged: 'It may be a copy of a file that was deleted from the group for good.',
@@ -17,18 +17,18 @@ const CAUSES: Readonly<Record<Waiting['cause'], string>> = {
 
 interface Props {
   readonly groupId: string;
-  readonly waiting: readonly Waiting[];
+  readonly waiting: readonly WaitingEntry[];
   readonly onChanged: () => Promise<void>;
 }
 
 export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
   const [showsAll, setShowsAll] = useState(false);
   const shown = showsAll ? waiting : waiting.slice(0, SHOWN_AT_FIRST);
-  const publish = (one: Waiting) =>
-    attempt(() => ask('guard', { group_id, action: 'confirm', only_waiting: [one] })).then(onChanged);
-  const keep = ({ path }: Waiting) =>
+  const publish = (one: WaitingEntry) =>
+    attempt(() => rpc('guard', { group_id, action: 'confirm', only_waiting: [one] })).then(onChanged);
+  const keep = ({ path }: WaitingEntry) =>
     attempt(
-      () => ask('ignore', { group_id, add: [anchoredRule(path)], remove: [], local: true }),
+      () => rpc('ignore', { group_id, add: [anchoredRule(path)], remove: [], local: true }),
       `${path} stays on this computer. You can change that in Settings.`,
     ).then(onChanged);
   return (

@@ -3,7 +3,7 @@ import { Computers } from '../people/computers.tsx';
 import { OwnNameButton } from '../people/display-name.tsx';
 import { Invitations } from '../people/people.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
-import { useAnswer } from '../state/live.tsx';
+import { useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { groups, userId } from '../state/store.ts';
 import { ChangePassword } from '../widgets/passwords.tsx';
@@ -49,7 +49,7 @@ export function AccountView() {
  */
 function PublicAddress() {
   const own = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
-  const url = useAnswer('list_links', own ? { group_id: own.group_id } : null, ADDRESS_MS).answer?.gateway_url;
+  const url = useQuery('list_links', own ? { group_id: own.group_id } : null, ADDRESS_MS).data?.gateway_url;
   if (!url) return null;
   return (
     <p class="quiet">

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { ask, request } from '../api/server.ts';
+import { rpc, request } from '../api/server.ts';
 import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -39,7 +39,7 @@ interface ProgramCode {
 async function ownCode(): Promise<ProgramCode> {
   await refreshFactor();
   const status = factorStatus.value;
-  if (status?.app || status?.required) return { code: (await ask('login_code', {})).code, isLoginCode: true };
+  if (status?.app || status?.required) return { code: (await rpc('login_code', {})).code, isLoginCode: true };
   return await request<{ code: string }>('GET', '/server-code');
 }
 

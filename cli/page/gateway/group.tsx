@@ -10,7 +10,7 @@ import { TrashView } from '../files/trash.tsx';
 import { IgnoreRules } from '../folder/folder-settings.tsx';
 import { PeopleView } from '../people/people.tsx';
 import { groupName } from '../state/names.ts';
-import { downloads, isOutside, manages, place, requestCounts } from '../state/store.ts';
+import { downloads, isNonMember, manages, currentRoute, requestCounts } from '../state/store.ts';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';
@@ -18,12 +18,12 @@ import { ProgressLine } from '../widgets/progress-line.tsx';
 
 export function GatewayGroup({ groupId }: { groupId: Id }) {
   const picker = useRef<HTMLInputElement>(null);
-  const [, , tab = 'files', ...names] = place.value;
+  const [, , tab = 'files', ...names] = currentRoute.value;
   const target = { groupId, directory: names.join('/') };
   const drop = useDrop(target);
   const canEdit = useRole(groupId) !== 'reader';
   const pick = () => picker.current!.click();
-  if (isOutside(groupId)) return <NotMember groupId={groupId} />;
+  if (isNonMember(groupId)) return <NotMember groupId={groupId} />;
   return (
     <section class="group" {...drop.listeners}>
       <GroupHead groupId={groupId}>

@@ -1,13 +1,13 @@
 // The invitation whose web address has opened the page. Its code is in the fragment, and leaves the address bar and the tab's history at once.
 import { signal } from '@preact/signals';
-import { AnswerError, ask } from '../api/server.ts';
-import { place } from '../state/store.ts';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { RequestError, rpc } from '../api/server.ts';
+import { currentRoute } from '../state/store.ts';
+import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 
 export interface Invitation {
   readonly code: string;
   /** The invitation's author and groups; null until the gateway has responded. */
-  readonly host: Awaited<ReturnType<typeof ask<'open_invitation'>>> | null;
+  readonly host: Awaited<ReturnType<typeof rpc<'open_invitation'>>> | null;
 }
 
 export const invitation = signal<Invitation | null>(null);
@@ -17,19 +17,19 @@ export function takeInvitation(): void {
   const code = /^#join(?:=|%3D)(.*)/i.exec(location.hash)?.[1];
   if (code === undefined) return;
   history.replaceState(null, '', '#/');
-  place.value = [];
+  currentRoute.value = [];
   const taken = { code, host: null };
   invitation.value = taken;
-  forgetErrors(null);
+  clearErrorNotices(null);
   void attempt(async () => {
     try {
-      const host = await ask('open_invitation', { code });
+      const host = await rpc('open_invitation', { code });
       if (invitation.value === taken) invitation.value = { code, host };
     } catch (error) {
       // After any other error the code may still work, and the address no longer has it.
-      if (!(error instanceof AnswerError) || error.code !== 'INVALID_INVITATION') throw error;
+      if (!(error instanceof RequestError) || error.code !== 'INVALID_INVITATION') throw error;
       invitation.value = null;
-      throw new AnswerError({ code: error.code, message: error.message, suggestion: 'Ask its sender for a new one.' });
+      throw new RequestError({ code: error.code, message: error.message, suggestion: 'Ask its sender for a new one.' });
     }
   });
 }

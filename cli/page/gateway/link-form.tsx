@@ -1,6 +1,6 @@
 // The script of an upload link's page. The form works without it; with it, files go through the upload queue, and can be dropped.
 import { render } from 'preact';
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import {
   type DroppedItem,
   hasFiles,
@@ -28,7 +28,7 @@ async function planOf(item: DroppedItem): Promise<Task | Skip> {
   const { path, content } = item;
   if (await isOsMetadata(item)) return OS_METADATA;
   if (content instanceof File) return new TusTask(form.dataset.endpoint!, content, { filename: path });
-  return { send: () => Promise.reject(new AnswerError(content === 'directory' ? NO_DIRECTORY : UNREADABLE)) };
+  return { send: () => Promise.reject(new RequestError(content === 'directory' ? NO_DIRECTORY : UNREADABLE)) };
 }
 
 function send(items: readonly DroppedItem[]): void {

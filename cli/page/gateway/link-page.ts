@@ -1,6 +1,6 @@
 // The script of a link's listing and of a file's page. Both work without it. It opens the viewer for each `<a data-view="name">`, and
 // fetches the viewer's code only then.
-import { openViewer, viewedPath, viewInstead } from '../viewer/address.ts';
+import { openViewer, viewedPath, replaceViewedPath } from '../viewer/address.ts';
 import { NOT_LOADED, withStyles } from '../viewer/load.ts';
 
 let hasViewer = false;
@@ -29,5 +29,5 @@ addEventListener('click', onClick);
 addEventListener('hashchange', followAddress);
 const only = document.querySelector<HTMLElement>('a[data-view][hidden]');
 if (only) only.hidden = false;
-if (only && viewedPath() === null) viewInstead(only.dataset.view!);
+if (only && viewedPath() === null) replaceViewedPath(only.dataset.view!);
 else void followAddress();

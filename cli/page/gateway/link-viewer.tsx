@@ -1,12 +1,12 @@
 // The viewer on a link's page. It learns the files from the anchors of the link's pages, so it can show nothing that they do not offer.
 import { render } from 'preact';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
-import { type Neighbour, noPreview, readBytes, type ViewedFile } from '../viewer/source.tsx';
+import { type ReferencedFile, noPreview, readBytes, type ViewedFile } from '../viewer/source.tsx';
 import { Viewer } from '../viewer/viewer.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 
 /** The size limit of a file's page, and of a converted picture in JSON. */
-const ANSWER_BYTES_MAX = 4 * 2 ** 20;
+const RESPONSE_BYTES_MAX = 4 * 2 ** 20;
 
 const root = document.body.appendChild(document.createElement('div'));
 const files = [...document.querySelectorAll<HTMLAnchorElement>('a[data-view]')].map(fileOf);
@@ -41,7 +41,7 @@ function fileOf({ href, dataset }: HTMLAnchorElement): ViewedFile {
   const url = `${href}?preview`;
   // A browser does not report why a picture or a video failed, so the first byte is read here.
   const locate = () => readBytes(url, 1, null).then(() => url);
-  const convert = async (signal: AbortSignal) => JSON.parse(await readAnswer(`${href}?large`, signal));
+  const convert = async (signal: AbortSignal) => JSON.parse(await readResponse(`${href}?large`, signal));
   const resolve = (relative: string) => neighbourOf(href, relative);
   return { path: dataset.view!, size: Number(dataset.size), key: href, locate, convert, resolve };
 }
@@ -50,19 +50,19 @@ function fileOf({ href, dataset }: HTMLAnchorElement): ViewedFile {
  * Resolves a relative URL in a document to another file of the link.
  * @param from /f/<secret>/<version>/<top>/<path>. A link to one file has no path, so nothing resolves.
  */
-function neighbourOf(from: string, url: string): Neighbour | null {
+function neighbourOf(from: string, url: string): ReferencedFile | null {
   const [, , secret, , , ...names] = new URL(from).pathname.split('/');
   const path = names.length > 0 ? resolveRelative(names.map(decodeURIComponent).join('/'), url) : null;
   if (path === null) return null;
   const href = `/s/${secret}/${path.split('/').map(encodeURIComponent).join('/')}`;
   const find = async (signal: AbortSignal): Promise<ViewedFile | null> => {
-    const page = new DOMParser().parseFromString(await readAnswer(href, signal), 'text/html');
+    const page = new DOMParser().parseFromString(await readResponse(href, signal), 'text/html');
     const anchor = page.querySelector<HTMLAnchorElement>('a[data-view][hidden]');
     return anchor && fileOf(anchor);
   };
   return { href, find };
 }
 
-async function readAnswer(url: string, signal: AbortSignal): Promise<string> {
-  return new TextDecoder().decode(await readBytes(url, ANSWER_BYTES_MAX, signal));
+async function readResponse(url: string, signal: AbortSignal): Promise<string> {
+  return new TextDecoder().decode(await readBytes(url, RESPONSE_BYTES_MAX, signal));
 }

@@ -1,14 +1,14 @@
 // The gateway's first view: log in, or create an account with an invitation.
 import { useEffect, useState } from 'preact/hooks';
 import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people.ts';
-import { ask, request } from '../api/server.ts';
+import { rpc, request } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { groupLabel, personLabel, serverName } from '../state/names.ts';
-import { go, groups, isOutside, refreshGroups, userId } from '../state/store.ts';
+import { navigate, groups, isNonMember, refreshGroups, userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { ForgottenPassword, hintAtCapitals, PasswordField } from '../widgets/passwords.tsx';
+import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
+import { ForgottenPassword, rethrowWithCaseHint, PasswordField } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { canRunProgram, GetProgram } from './get-program.tsx';
@@ -42,15 +42,15 @@ export function Login() {
       ...(shown !== null && { code: shown, is_typed: true }),
     });
     const login = request('POST', '/login', { body });
-    await (shown === null ? login.catch(hintAtCapitals) : login);
+    await (shown === null ? login.catch(rethrowWithCaseHint) : login);
     // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
-    if (loginCode && isJoining) await attempt(() => ask('join', { code, user: null }));
+    if (loginCode && isJoining) await attempt(() => rpc('join', { code, user: null }));
   };
   const { isBusy, submit } = useSubmit(async () => {
-    forgetErrors(null);
+    clearErrorNotices(null);
     if (!(await attempt(() => withProof(logIn)))) return;
     invitation.value = null;
-    if (opened && host?.group_id) go('group', host.group_id);
+    if (opened && host?.group_id) navigate('group', host.group_id);
     await checkGeneratedPassword({ userId: name, given: password });
     await refreshSession();
   });
@@ -110,23 +110,23 @@ export function Login() {
 }
 
 /** The invitation dialog for a logged-in user. Any site can link to an invitation, so joining takes a click. */
-export function Invited() {
+export function InvitationDialog() {
   const opened = invitation.value;
   const close = () => {
     invitation.value = null;
   };
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
-      const { group_id } = await ask('join', { code: opened!.code, user: null });
+      const { group_id } = await rpc('join', { code: opened!.code, user: null });
       await refreshGroups();
       close();
-      if (group_id !== null) go('group', group_id);
+      if (group_id !== null) navigate('group', group_id);
     }),
   );
   if (!opened?.host) return null;
   const { is_over } = opened.host;
   const groupIds = groupIdsOf(opened.host);
-  const isIn = groupIds.every((id) => groups.value !== null && !isOutside(id));
+  const isIn = groupIds.every((id) => groups.value !== null && !isNonMember(id));
   return (
     <Dialog title={titleOf(opened)} onClose={close}>
       <form onSubmit={submit}>

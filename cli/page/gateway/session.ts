@@ -1,8 +1,8 @@
 // The browser's login at a gateway. The page cannot read the cookie, so it queries the gateway for the user.
 import type { PageSession } from '../../../codec/control/page-api.ts';
-import { AnswerError, request } from '../api/server.ts';
-import { downloads, gatewaySession, keepFresh, refreshGroups, setIfNew, trouble, userId } from '../state/store.ts';
-import { tellFailed } from '../widgets/notices.tsx';
+import { RequestError, request } from '../api/server.ts';
+import { downloads, gatewaySession, startPolling, refreshGroups, setIfNew, connectionProblem, userId } from '../state/store.ts';
+import { showErrorNotice } from '../widgets/notices.tsx';
 import { takeInvitation } from './invitation.ts';
 
 const SESSION_MS = 1_000;
@@ -16,12 +16,12 @@ export async function refreshSession(): Promise<void> {
   try {
     const session = await request<PageSession>('GET', '/session');
     if (renewals !== before || renewals % 2 === 1) return;
-    for (const { state, reason } of session.downloads) if (state === 'failed') tellFailed(reason!);
+    for (const { state, reason } of session.downloads) if (state === 'failed') showErrorNotice(reason!);
     setIfNew(downloads, session.downloads);
     setIfNew(gatewaySession, { ...session, downloads: [] });
-    trouble.value = null;
+    connectionProblem.value = null;
   } catch (error) {
-    if (error instanceof AnswerError) trouble.value = error;
+    if (error instanceof RequestError) connectionProblem.value = error;
   }
 }
 
@@ -39,7 +39,7 @@ export function startSession(): void {
   takeInvitation();
   addEventListener('hashchange', takeInvitation);
   // Nothing changes for somebody who is not logged in.
-  keepFresh(async () => (gatewaySession.value?.user_id === null ? undefined : refreshSession()), SESSION_MS);
-  keepFresh(refreshGroups, GROUPS_MS);
+  startPolling(async () => (gatewaySession.value?.user_id === null ? undefined : refreshSession()), SESSION_MS);
+  startPolling(refreshGroups, GROUPS_MS);
   userId.subscribe(() => void refreshGroups());
 }

@@ -1,12 +1,12 @@
 // Adds somebody who has an account to a group: a colleague from the list, or any account by its user name.
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import { ask } from '../api/server.ts';
 import { colleagues, groupLabel, personLabel, personName, refreshNames } from '../state/names.ts';
 import { refreshGroups } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { rpc } from '../api/server.ts';
 
 const ROLES = {
   member: 'Member: adds and changes files',
@@ -38,7 +38,7 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
   const user_id = isTyping ? typed : chosen;
   const add = async () => {
     const done = `Added ${personLabel(user_id)}.`;
-    if (!(await attempt(() => ask('add_member', { group_id: groupId, user_id, role }), done))) return;
+    if (!(await attempt(() => rpc('add_member', { group_id: groupId, user_id, role }), done))) return;
     onClose();
     await Promise.all([onAdded(), refreshGroups(), refreshNames()]);
   };

@@ -3,10 +3,10 @@ import { useState } from 'preact/hooks';
 import { orNull } from '../../../codec/or-null.ts';
 import { announcementsOf } from '../../render/people.ts';
 import { groupName } from '../state/names.ts';
-import { groups, hrefTo, place, userId } from '../state/store.ts';
+import { groups, hrefTo, currentRoute, userId } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 
-export function Additions() {
+export function AdditionsBanner() {
   const storageKey = `mini-torrent additions ${userId.value}`;
   // A browser may refuse storage.
   const [dismissedHere, setDismissedHere] = useState<readonly string[]>([]);
@@ -26,7 +26,7 @@ export function Additions() {
         {due.map(({ key, groupId, text }) => (
           <li key={key}>
             {text}{' '}
-            {place.value[1] !== groupId && (
+            {currentRoute.value[1] !== groupId && (
               <a href={hrefTo('group', groupId)} aria-label={`Open ${groupName(groupId)}`}>
                 Open
               </a>

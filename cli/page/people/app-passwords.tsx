@@ -5,18 +5,18 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { APP_NAME_LENGTH_MAX } from '../../../codec/limits.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { describeAppPassword, describeAppRights, nameOf } from '../../render/computers.ts';
+import { describeAppPassword, describeAppRights, computerLabelOf } from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { DirectoryChooser } from '../files/directory-chooser.tsx';
-import { useAnswer } from '../state/live.tsx';
+import { useQuery } from '../state/live.tsx';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { groups, userId } from '../state/store.ts';
 import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
-import { Some } from '../widgets/some.tsx';
+import { CardList } from '../widgets/some.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 
@@ -38,18 +38,18 @@ interface AppPasswordsProps {
 }
 
 export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswordsProps) {
-  const address = useAnswer('gateway_address', groupId === null && !isGateway ? {} : null, GATEWAY_MS).answer?.url;
+  const address = useQuery('gateway_address', groupId === null && !isGateway ? {} : null, GATEWAY_MS).data?.url;
   const groupIds = groups.value?.filter(isJoined).map(({ group_id }) => group_id) ?? [];
   const mayMake = groupId === null && (isGateway || !!address) && groupIds.length > 0;
   if (rows.length === 0 && !mayMake) return null;
   const revoke = ({ computer_id }: ComputerRow) =>
-    attempt(() => ask('forget_computer', { group_id: groupId, computer_id }), 'The app password no longer works.').then(
+    attempt(() => rpc('forget_computer', { group_id: groupId, computer_id }), 'The app password no longer works.').then(
       onChanged,
     );
   return (
     <>
       <h2>App passwords</h2>
-      <Some rows={rows}>
+      <CardList rows={rows}>
         {(row) => (
           <li key={row.computer_id}>
             <Icon name="lock" />
@@ -67,7 +67,7 @@ export function AppPasswords({ groupId, rows, mayRevoke, onChanged }: AppPasswor
             )}
           </li>
         )}
-      </Some>
+      </CardList>
       {mayMake && (
         <div class="offer">
           <p class="quiet">An app password connects a WebDAV app, such as one that uploads your phone’s photos.</p>
@@ -85,7 +85,7 @@ function isJoined({ standing }: { standing: string }): boolean {
 }
 
 function titleOf(row: ComputerRow): string {
-  return row.user_id === userId.value ? nameOf(row) : `${nameOf(row)} of ${personLabel(row.user_id)}`;
+  return row.user_id === userId.value ? computerLabelOf(row) : `${computerLabelOf(row)} of ${personLabel(row.user_id)}`;
 }
 
 function describe(row: ComputerRow): string {
@@ -110,7 +110,7 @@ function NewDialog({ groupIds, onMade, onClose }: NewProps) {
   const [made, setMade] = useState<Made | null>(null);
   const { isBusy, submit } = useSubmit(async () => {
     const terms = { group_id, path, write, name: name.normalize(), life_ms: null, ...(add && { add }) };
-    if (await attempt(async () => setMade(await ask('create_app_password', terms)))) await onMade();
+    if (await attempt(async () => setMade(await rpc('create_app_password', terms)))) await onMade();
   });
   const what = path === '' ? `all of ${groupName(group_id)}` : `${groupName(group_id)}/${path}`;
   return (

@@ -1,11 +1,11 @@
 // Setting up or replacing an authenticator app: its QR code, the proof that it works, and then the recovery codes.
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { QrCode } from '../widgets/qr-code.tsx';
 import { CodeField } from '../widgets/second-proof.tsx';
@@ -50,11 +50,11 @@ function SetUpForm({ onDone }: { onDone: (recoveryCodes: readonly string[]) => v
   const [code, setCode] = useState('');
   const [otp, setOtp] = useState('');
   const [password, setPassword] = useState('');
-  useEffect(() => void attempt(async () => setGenerated(await ask('new_second_factor', {}))), []);
+  useEffect(() => void attempt(async () => setGenerated(await rpc('new_second_factor', {}))), []);
   const hasApp = factorStatus.value?.app === true;
   const { isBusy, submit } = useSubmit(async () => {
     const params = { password, secret: generated!.secret, code, ...(hasApp && { otp }) };
-    await attempt(async () => onDone((await ask('second_factor_on', params)).recovery_codes));
+    await attempt(async () => onDone((await rpc('second_factor_on', params)).recovery_codes));
     // Also after a failure: another computer may have set an app up, whose code is then needed.
     await refreshFactor();
   });
@@ -96,7 +96,7 @@ function RecoveryCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: 
   const copy = async () => {
     getSelection()?.selectAllChildren(list.current!);
     await navigator.clipboard?.writeText(text);
-    tell(navigator.clipboard ? 'The codes are copied.' : 'The codes are selected. Press Ctrl-C to copy them.');
+    showNotice(navigator.clipboard ? 'The codes are copied.' : 'The codes are selected. Press Ctrl-C to copy them.');
   };
   return (
     <>

@@ -3,19 +3,19 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ComputerRow, SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../render/computers.ts';
+import { onlyCopiesSentence, presenceOf, computerLabelOf, returnConditionText } from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
 import { CopyList } from '../state/last-copies.tsx';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { attempt, tell } from '../widgets/notices.tsx';
-import { Some } from '../widgets/some.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { AppPasswords } from './app-passwords.tsx';
+import { rpc } from '../api/server.ts';
+import { CardList } from '../widgets/some.tsx';
 
 const COMPUTERS_MS = 5_000;
 
@@ -29,7 +29,7 @@ interface ComputersProps {
 }
 
 export function Computers({ groupId, mayRetire = () => false, children }: ComputersProps) {
-  const { answer, refresh } = useAnswer('list_computers', { group_id: groupId }, COMPUTERS_MS);
+  const { data: answer, refresh } = useQuery('list_computers', { group_id: groupId }, COMPUTERS_MS);
   const [chosen, setChosen] = useState<ComputerRow | null>(null);
   if (answer === null || (answer.computers.length === 0 && chosen === null)) return null;
   const computers = answer.computers.filter(({ app_password }) => !app_password);
@@ -38,7 +38,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
   return (
     <>
       {computers.length > 0 && <h2>{groupId === null ? 'Your computers' : 'Computers'}</h2>}
-      <Some rows={computers}>
+      <CardList rows={computers}>
         {(computer) => (
           <li key={computer.computer_id}>
             <Icon name="computer" />
@@ -58,7 +58,7 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
             )}
           </li>
         )}
-      </Some>
+      </CardList>
       {children}
       <AppPasswords groupId={groupId} rows={apps} mayRevoke={mayEnd} onChanged={refresh} />
       {chosen && <ForgetDialog groupId={groupId} computer={chosen} onClose={() => setChosen(null)} onDone={refresh} />}
@@ -69,8 +69,8 @@ export function Computers({ groupId, mayRetire = () => false, children }: Comput
 function titleOf(computer: ComputerRow): string {
   if (computer.store) return 'The server';
   return computer.user_id === userId.value
-    ? nameOf(computer)
-    : `${nameOf(computer)} of ${personLabel(computer.user_id)}`;
+    ? computerLabelOf(computer)
+    : `${computerLabelOf(computer)} of ${personLabel(computer.user_id)}`;
 }
 
 function describe(computer: ComputerRow): string {
@@ -92,12 +92,12 @@ interface ForgetProps {
 function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   const params = { group_id: groupId, computer_id: computer.computer_id };
   const [suspended, setSuspended] = useState<readonly SuspendedLink[] | null>(null);
-  const { answer, problem } = useAnswer('list_only_copies', suspended ? null : params, COMPUTERS_MS);
+  const { data: answer, problem } = useQuery('list_only_copies', suspended ? null : params, COMPUTERS_MS);
   const isOwn = computer.user_id === userId.value;
   const forget = async () => {
     const retire = async () => {
-      const { suspended_links: links } = await ask('forget_computer', params);
-      tell(`Retired ${titleOf(computer)}.`);
+      const { suspended_links: links } = await rpc('forget_computer', params);
+      showNotice(`Retired ${titleOf(computer)}.`);
       if (links) setSuspended(links);
       else onClose();
     };
@@ -124,7 +124,7 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
     <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
       <p>
         {isOwn ? 'It will be logged out.' : `It will lose access to ${groupName(groupId!)}.`} Its files no longer count
-        as copies until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
+        as copies until {returnConditionText(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
         passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
         {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
       </p>

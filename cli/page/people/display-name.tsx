@@ -1,8 +1,8 @@
 // The field for a display name, and the dialog that changes one.
 import { useState } from 'preact/hooks';
-import { displayNameProblem, tidyDisplayName } from '../../../codec/text/display-name.ts';
-import type { Named } from '../../../codec/tracker/people-api.ts';
-import { ask } from '../api/server.ts';
+import { displayNameProblem, normalizeDisplayName } from '../../../codec/text/display-name.ts';
+import type { NameSubject } from '../../../codec/tracker/people-api.ts';
+import { rpc } from '../api/server.ts';
 import {
   displayNameOfGroup,
   displayNameOfPerson,
@@ -25,7 +25,7 @@ interface FieldProps {
 /** An input for a display name. The browser's validation shows why a name is refused. */
 export function DisplayNameField({ onInput, ...more }: FieldProps) {
   const take = (input: HTMLInputElement) => {
-    const name = tidyDisplayName(input.value);
+    const name = normalizeDisplayName(input.value);
     input.setCustomValidity(name === '' && !more.required ? '' : (displayNameProblem(name) ?? ''));
     onInput(input.value);
   };
@@ -45,7 +45,7 @@ export function OwnNameButton() {
 }
 
 interface NameProps {
-  readonly of: Named;
+  readonly of: NameSubject;
   readonly onSaved?: () => void;
 }
 
@@ -54,11 +54,11 @@ export function NameButton({ text, ...props }: NameProps & { readonly text: stri
 }
 
 function NameDialog({ of, onSaved, onClose }: NameProps & { readonly onClose: () => void }) {
-  const { name, title, placeholder, note } = wordsFor(of);
+  const { name, title, placeholder, note } = textsFor(of);
   const [typed, setTyped] = useState(name ?? '');
   const save = async () => {
-    const display_name = tidyDisplayName(typed) || null;
-    if (!(await attempt(() => ask('set_display_name', { of, display_name })))) return;
+    const display_name = normalizeDisplayName(typed) || null;
+    if (!(await attempt(() => rpc('set_display_name', { of, display_name })))) return;
     await (of.kind === 'group' ? refreshGroups() : refreshNames());
     onClose();
     onSaved?.();
@@ -71,7 +71,7 @@ function NameDialog({ of, onSaved, onClose }: NameProps & { readonly onClose: ()
   );
 }
 
-function wordsFor(of: Named): { name: string | null; title: string; placeholder: string; note: string } {
+function textsFor(of: NameSubject): { name: string | null; title: string; placeholder: string; note: string } {
   if (of.kind === 'server') {
     const note = 'Everybody sees this name, even before they log in.';
     return { name: serverName.value, title: 'The name of the server', placeholder: 'Your firm’s name', note };

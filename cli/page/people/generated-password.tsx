@@ -2,18 +2,18 @@
 // view.
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { unchangedPassword } from '../../../codec/text/new-password.ts';
-import { AnswerError, ask } from '../api/server.ts';
+import { unchangedPasswordError } from '../../../codec/text/new-password.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { setGeneratedPassword } from '../state/generated-password.ts';
 import { userId } from '../state/store.ts';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { type Around, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
+import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
+import { type RequestWrapper, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 interface Props {
   /** The password of the login, unless the page was reloaded since. */
   readonly given: string | undefined;
-  readonly around?: Around | undefined;
+  readonly around?: RequestWrapper | undefined;
   /** The button that logs out. */
   readonly children: ComponentChildren;
 }
@@ -24,10 +24,10 @@ export function GeneratedPasswordView({ given, around = (work) => work(), childr
   const form = useRef<HTMLFormElement>(null);
   useLayoutEffect(() => form.current?.querySelector('input')?.focus(), []);
   const change = async () => {
-    forgetErrors(null);
-    if (after === before) throw new AnswerError(unchangedPassword().toWire());
+    clearErrorNotices(null);
+    if (after === before) throw new RequestError(unchangedPasswordError().toWire());
     await requireNewPassword(after, userId.value);
-    await around(() => ask('change_password', { old_password: before, new_password: after }));
+    await around(() => rpc('change_password', { old_password: before, new_password: after }));
     setGeneratedPassword(null);
   };
   const { isBusy, submit } = useSubmit(() => attempt(change, 'Your password has been changed.'));

@@ -6,7 +6,7 @@ import { INVITATION_GROUPS_MAX } from '../../../codec/limits.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import { listOfNames } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupLabel } from '../state/names.ts';
 import { groups, manages } from '../state/store.ts';
 import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
@@ -71,17 +71,17 @@ function InviteDialog({ groupId, further, onClose }: InviteProps) {
   useEffect(() => {
     void attempt(async () => {
       const more = further.length > 0 && { further_groups: [...further] };
-      setMade(await ask('invite', { group_id: groupId, ...more, uses: 1, life_ms: INVITATION_TTL_MS }));
+      setMade(await rpc('invite', { group_id: groupId, ...more, uses: 1, life_ms: INVITATION_TTL_MS }));
     }).then((isMade) => setIsRefused(!isMade)); // the dialog shows the reason
   }, []);
   return (
     <Dialog title={`Invite into ${listOfNames([groupId, ...further].map(groupLabel))}`} onClose={onClose}>
-      {made === null ? !isRefused && <p>Making a code …</p> : <MadeInvitation made={made} />}
+      {made === null ? !isRefused && <p>Making a code …</p> : <CreatedInvitation made={made} />}
     </Dialog>
   );
 }
 
-export function MadeInvitation({ made }: { made: Result<ControlApi, 'invite'> }) {
+export function CreatedInvitation({ made }: { made: Result<ControlApi, 'invite'> }) {
   return (
     <>
       <p>

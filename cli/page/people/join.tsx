@@ -5,12 +5,12 @@ import type { Id } from '../../../codec/ids.ts';
 import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
 import { invitationSentence } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
-import { AnswerError, ask, request } from '../api/server.ts';
+import { RequestError, rpc, request } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
-import { go, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
+import { navigate, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
 import { NameField } from '../widgets/name-field.tsx';
-import { attempt, forgetErrors } from '../widgets/notices.tsx';
-import { hintAtCapitals, PasswordField, weaknessOf } from '../widgets/passwords.tsx';
+import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
+import { rethrowWithCaseHint, PasswordField, weaknessOf } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
@@ -40,25 +40,25 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
 
   const open = async () => {
     try {
-      return await ask('open_invitation', { code });
+      return await rpc('open_invitation', { code });
     } catch (error) {
       // No daemon runs, or it belongs to another cluster, and can switch if it is unused.
-      const isElsewhere = error instanceof AnswerError && /^(DAEMON_UNREACHABLE|UNTRUSTED_CLUSTER)$/.test(error.code);
+      const isElsewhere = error instanceof RequestError && /^(DAEMON_UNREACHABLE|UNTRUSTED_CLUSTER)$/.test(error.code);
       if (!isElsewhere) throw error;
       await request('POST', '/start', { body: JSON.stringify({ code }) });
-      return ask('open_invitation', { code });
+      return rpc('open_invitation', { code });
     }
   };
   const examine = async () => {
     const opened = await open().catch((error: unknown) => {
-      if (error instanceof AnswerError && error.code === 'INVALID_INVITATION') return null;
+      if (error instanceof RequestError && error.code === 'INVALID_INVITATION') return null;
       throw error;
     });
     // This throws for a mistyped code, which has the same error code as one that the trackers do not know.
     const read = opened
       ? null
       : await request<{ is_server_code: boolean }>('POST', '/read-code', { body: JSON.stringify({ code }) });
-    forgetErrors(null);
+    clearErrorNotices(null);
     if (opened) onOpened?.(opened);
     if (opened?.is_login_code) setName(opened.user_id);
     if (opened && !opened.is_over) setHost(opened);
@@ -66,17 +66,17 @@ export function JoinForm({ onJoined, onLoginNeeded, onOpened }: JoinFormProps) {
   };
   const enter = async () => {
     const weakness = await weaknessOf(password, name);
-    if (weakness && (await ask('find_user', { user_id: name })).user_id === null) throw weakness;
+    if (weakness && (await rpc('find_user', { user_id: name })).user_id === null) throw weakness;
     await withProof((proof) => logInHere({ user_id: name, password }, proof, code));
   };
   const { isBusy, submit } = useSubmit(() =>
     attempt(async () => {
       if (isNew) return await (host === null ? examine() : enter());
-      const joined = await ask('join', { code, user: null });
+      const joined = await rpc('join', { code, user: null });
       if (!isGateway) await refreshDaemon();
       await refreshGroups();
-      forgetErrors(null);
-      if (joined.group_id !== null) go('group', joined.group_id);
+      clearErrorNotices(null);
+      if (joined.group_id !== null) navigate('group', joined.group_id);
       onJoined?.();
     }),
   );
@@ -136,10 +136,10 @@ export function logInHere(
 ): Promise<void> {
   return logInAndSetUp(user, async () => {
     const shown = loginCode ?? code;
-    if (shown === null) return ask('login', { ...user, otp }).then(() => null, hintAtCapitals);
-    let { group_id } = await ask('join', { code: shown, user: { ...user, otp } });
+    if (shown === null) return rpc('login', { ...user, otp }).then(() => null, rethrowWithCaseHint);
+    let { group_id } = await rpc('join', { code: shown, user: { ...user, otp } });
     // The login code has taken the invitation's place. The login stands, even if the invitation then fails.
-    if (loginCode && code !== null) await attempt(async () => ({ group_id } = await ask('join', { code, user: null })));
+    if (loginCode && code !== null) await attempt(async () => ({ group_id } = await rpc('join', { code, user: null })));
     return group_id;
   });
 }

@@ -7,19 +7,19 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
-import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
-import { useAnswer } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { refreshGroups } from '../state/store.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
-import { attempt, tellFailed } from '../widgets/notices.tsx';
+import { attempt, showErrorNotice } from '../widgets/notices.tsx';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
 
 const INVITATIONS_MS = 5_000;
 
 interface ManageProps {
   readonly groupId: Id;
-  readonly member: Awaited<ReturnType<typeof ask<'list_members'>>>['members'][number];
+  readonly member: Awaited<ReturnType<typeof rpc<'list_members'>>>['members'][number];
   /** Whether the user is the owner, and not only an admin. */
   readonly isOwner: boolean;
   readonly onDone: () => Promise<void>;
@@ -38,19 +38,19 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
   const { user_id } = member;
   const name = member.display_name ?? user_id;
   const ofMember = { group_id: groupId, user_id };
-  const { answer } = useAnswer('list_invitations', { group_id: groupId }, INVITATIONS_MS);
+  const { data: answer } = useQuery('list_invitations', { group_id: groupId }, INVITATIONS_MS);
   const codes = answer?.invitations.length ?? 0;
   const changeRole = (role: 'member' | 'reader') =>
-    attempt(() => ask('change_role', { ...ofMember, role }), `${name} is a ${role} now.`).then(onDone);
-  const makeAdmin = () => attempt(() => ask('make_admin', ofMember), `${name} is an admin now.`).then(onDone);
+    attempt(() => rpc('change_role', { ...ofMember, role }), `${name} is a ${role} now.`).then(onDone);
+  const makeAdmin = () => attempt(() => rpc('make_admin', ofMember), `${name} is an admin now.`).then(onDone);
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     const send = async () => {
-      const answered: Partial<Result<ControlApi, 'remove_member'>> = await ask(method, ofMember);
+      const answered: Partial<Result<ControlApi, 'remove_member'>> = await rpc(method, ofMember);
       // This kind of notice stays until it is closed.
-      if ('was_last_group' in answered) tellFailed(lastGroupSentence(user_id));
+      if ('was_last_group' in answered) showErrorNotice(lastGroupSentence(user_id));
       const revoked = answered.revoked_invitations?.length;
       if (revoked) tellFailed(`Revoked ${plural(revoked, 'invitation')} that ${name} had used.`);
-      if (answered.still_in) tellFailed(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
+      if (answered.still_in) showErrorNotice(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;
     onClose();

@@ -1,15 +1,15 @@
 // Creates a team group. The dialog asks for a name, and proposes the id from it.
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import { tidyDisplayName } from '../../../codec/text/display-name.ts';
 import { proposedId } from '../../../codec/text/proposed-id.ts';
-import { AnswerError, ask } from '../api/server.ts';
-import { go, groups, refreshGroups } from '../state/store.ts';
+import { groups, refreshGroups, navigate } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { DisplayNameField } from './display-name.tsx';
+import { normalizeDisplayName } from '../../../codec/text/display-name.ts';
+import { RequestError, rpc } from '../api/server.ts';
 
 export function NewGroup() {
   const text = (
@@ -32,14 +32,14 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
   const [taken] = useState(
     () => groups.value?.flatMap(({ group_id, display_name = group_id }) => [group_id, display_name]) ?? [],
   );
-  const name = tidyDisplayName(typedName);
+  const name = normalizeDisplayName(typedName);
   // A name that equals an existing id stays as it is, so that the user gets the error that the group exists.
   const id = typedId ?? (groups.value?.some(({ group_id }) => group_id === name) ? name : proposedId(name, taken));
   const create = async () => {
     if (!(await attempt(() => createGroup(id, name), `Created ${name}.`))) return;
     onClose();
     await refreshGroups();
-    go('group', id);
+    navigate('group', id);
   };
   return (
     <FormDialog title="New group" action="Create" onSubmit={create} onClose={onClose}>
@@ -57,9 +57,9 @@ function NewGroupDialog({ onClose }: { onClose: () => void }) {
 async function createGroup(group_id: Id, name: string): Promise<void> {
   const group = { group_id, team: true };
   try {
-    await ask('create_group', { ...group, ...(name !== group_id && { display_name: name }) });
+    await rpc('create_group', { ...group, ...(name !== group_id && { display_name: name }) });
   } catch (error) {
-    if (!(error instanceof AnswerError) || error.code !== 'PROTOCOL_VERSION') throw error;
-    await ask('create_group', group);
+    if (!(error instanceof RequestError) || error.code !== 'PROTOCOL_VERSION') throw error;
+    await rpc('create_group', group);
   }
 }

@@ -2,12 +2,9 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { ask } from '../api/server.ts';
-import { Edits } from '../files/edits.tsx';
-import { Loading, useAnswer } from '../state/live.tsx';
-import { refreshGroups, userId } from '../state/store.ts';
+import { Loading, useQuery } from '../state/live.tsx';
+import { refreshGroups, userId, navigate } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
-import { Some } from '../widgets/some.tsx';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
 import { NameButton } from './display-name.tsx';
@@ -15,12 +12,15 @@ import { InvitationList } from './invitation-list.tsx';
 import { InviteButton } from './invite.tsx';
 import { LeaveButton } from './leave-group.tsx';
 import { ManageButton } from './manage-member.tsx';
+import { rpc } from '../api/server.ts';
+import { EditRightsSetting } from '../files/edits.tsx';
+import { CardList } from '../widgets/some.tsx';
 
 const PEOPLE_MS = 3_000;
 
 export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boolean }) {
   const ref = { group_id: groupId };
-  const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
+  const { data: answer, problem, refresh } = useQuery('list_members', ref, PEOPLE_MS);
   if (answer === null) return <Loading problem={problem} />;
   const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
   const managers = answer.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
@@ -39,10 +39,10 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
         )}
         {isManager && <InviteButton groupId={groupId} />}
       </div>
-      <Some rows={answer.members}>
+      <CardList rows={answer.members}>
         {(member) => (
           <li key={member.user_id}>
-            <Face name={member.display_name ?? member.user_id} isOnline={member.online} />
+            <Avatar name={member.display_name ?? member.user_id} isOnline={member.online} />
             <span class="name">
               {member.display_name ?? member.user_id}
               {member.user_id === userId.value && ' (you)'}
@@ -61,8 +61,8 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
             )}
           </li>
         )}
-      </Some>
-      <Edits groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
+      </CardList>
+      <EditRightsSetting groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">
@@ -74,19 +74,19 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
 }
 
 function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promise<void> }) {
-  const { answer, refresh } = useAnswer('list_requests', { group_id: groupId }, PEOPLE_MS);
+  const { data: answer, refresh } = useQuery('list_requests', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.requests.length === 0) return null;
   const decide = (method: 'accept_request' | 'reject_request', user_id: Id, done: string) =>
-    attempt(() => ask(method, { group_id: groupId, user_id }), done).then(() =>
+    attempt(() => rpc(method, { group_id: groupId, user_id }), done).then(() =>
       Promise.all([refresh(), onDecided(), refreshGroups()]),
     );
   return (
     <>
       <h2>Asking to join</h2>
-      <Some rows={answer.requests}>
+      <CardList rows={answer.requests}>
         {({ user_id, display_name }) => (
           <li key={user_id} class="request">
-            <Face name={display_name ?? user_id} />
+            <Avatar name={display_name ?? user_id} />
             <span class="name">
               {display_name ?? user_id}
               {display_name && <span class="quiet">{user_id}</span>}
@@ -108,14 +108,14 @@ function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promis
             </button>
           </li>
         )}
-      </Some>
+      </CardList>
     </>
   );
 }
 
 /** Lists a group's valid invitations, or the user's own if `groupId` is null. */
 export function Invitations({ groupId }: { groupId: Id | null }) {
-  const { answer, refresh } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
+  const { data: answer, refresh } = useQuery('list_invitations', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.invitations.length === 0) return null;
   return (
     <>
@@ -125,7 +125,7 @@ export function Invitations({ groupId }: { groupId: Id | null }) {
   );
 }
 
-function Face({ name, isOnline = false }: { name: string; isOnline?: boolean }) {
+function Avatar({ name, isOnline = false }: { name: string; isOnline?: boolean }) {
   return (
     <span class={isOnline ? 'face is-online' : 'face'} aria-hidden="true">
       {[...name][0]?.toUpperCase()}

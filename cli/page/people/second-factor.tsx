@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { userId } from '../state/store.ts';
 import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
@@ -60,7 +60,7 @@ function TurnOff({ isRequired, onClose }: { isRequired: boolean; onClose: () => 
   const [password, setPassword] = useState('');
   const [otp, setOtp] = useState('');
   const turnOff = async () => {
-    if (await attempt(() => ask('second_factor_off', { password, otp }), 'The app is turned off.')) onClose();
+    if (await attempt(() => rpc('second_factor_off', { password, otp }), 'The app is turned off.')) onClose();
     await refreshFactor();
   };
   return (
@@ -78,7 +78,7 @@ function TurnOff({ isRequired, onClose }: { isRequired: boolean; onClose: () => 
 
 function LoginCode({ onClose }: { onClose: () => void }) {
   const [made, setMade] = useState<{ code: string; url: string | null } | null>(null);
-  useEffect(() => void attempt(async () => setMade(await ask('login_code', {}))), []);
+  useEffect(() => void attempt(async () => setMade(await rpc('login_code', {}))), []);
   return (
     <Dialog title="Login code" onClose={onClose}>
       {made && (

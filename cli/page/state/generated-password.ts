@@ -1,8 +1,8 @@
 // Whether the user has logged in on this page with a password that an operator has generated.
 import { signal } from '@preact/signals';
 import type { Id } from '../../../codec/ids.ts';
-import { AnswerError, ask } from '../api/server.ts';
 import { userId } from './store.ts';
+import { RequestError, rpc } from '../api/server.ts';
 
 /**
  * Holds the user's name, so that reloading the page does not skip the change. After a script's login there is no
@@ -28,9 +28,9 @@ export function setGeneratedPassword(generated: GeneratedPassword | null): void 
 /** Checks after a login whether the password must be replaced. An unresponsive or older server requires no change. */
 export async function checkGeneratedPassword(login: GeneratedPassword): Promise<void> {
   try {
-    setGeneratedPassword((await ask('password_status', {})).is_drawn ? login : null);
+    setGeneratedPassword((await rpc('password_status', {})).is_drawn ? login : null);
   } catch (error) {
-    if (!(error instanceof AnswerError)) throw error;
+    if (!(error instanceof RequestError)) throw error;
   }
 }
 

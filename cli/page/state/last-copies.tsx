@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { Id } from '../../../codec/ids.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
 import { describeOnlyCopy, lastCopiesSentence } from '../../render/computers.ts';
-import { Loading, useAnswer } from './live.tsx';
+import { Loading, useQuery } from './live.tsx';
 
 const REFRESH_MS = 5_000;
 const LISTED_MAX = 10;
@@ -19,7 +19,7 @@ interface LastCopiesProps {
 }
 
 export function LastCopies({ groupId, userId, sentence, children }: LastCopiesProps) {
-  const { answer, problem } = useAnswer('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
+  const { data: answer, problem } = useQuery('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   const copies = answer.only_copies;
   const usual = (count: number): string => lastCopiesSentence(count, userId !== null);

@@ -6,8 +6,8 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { AnswerError, ask } from '../api/server.ts';
-import { keepFresh, setIfNew } from './store.ts';
+import { setIfNew, startPolling } from './store.ts';
+import { RequestError, rpc } from '../api/server.ts';
 
 type Listing = Result<ControlApi, 'list_entries'>;
 export type Query = Omit<EntryQuery, 'after'>;
@@ -23,26 +23,26 @@ export function reloadListings(): void {
   changeCount.value++;
 }
 
-export function childrenOf(directory: string): Query {
+export function directoryQuery(directory: string): Query {
   return { scope: 'directory', text: directory, order: 'name', descending: false };
 }
 
 export function useListing(group_id: Id, query: Query) {
   const loader = useMemo(() => new Loader(group_id, query), [group_id, JSON.stringify(query)]);
-  useEffect(() => keepFresh(() => loader.refresh(), REFRESH_MS), [loader]);
+  useEffect(() => startPolling(() => loader.refresh(), REFRESH_MS), [loader]);
   useEffect(() => changeCount.subscribe(() => loader.listing.peek() && void loader.load()), [loader]);
   return { listing: loader.listing.value, problem: loader.problem.value, showMore: () => loader.load(1) };
 }
 
 /** Returns one entry, kept up to date: undefined while it loads, null if the group lacks it. */
 export function useEntry(groupId: Id, path: string): EntryRow | null | undefined {
-  const { listing } = useListing(groupId, { ...childrenOf(path), scope: 'entry' });
+  const { listing } = useListing(groupId, { ...directoryQuery(path), scope: 'entry' });
   return listing ? (listing.entries[0] ?? null) : undefined;
 }
 
 class Loader {
   readonly listing = signal<Listing | null>(null);
-  readonly problem = signal<AnswerError | null>(null);
+  readonly problem = signal<RequestError | null>(null);
   readonly #params: Query & { group_id: Id };
   #pageCount = 1;
   #loadCount = 0;
@@ -64,7 +64,7 @@ class Loader {
     this.#pageCount += more;
     try {
       for (let left = more || this.#pageCount; left > 0 && all?.next !== null; left--) {
-        const page: Listing = await ask('list_entries', { ...this.#params, after: all?.next ?? null });
+        const page: Listing = await rpc('list_entries', { ...this.#params, after: all?.next ?? null });
         const entries = new Map([...(all?.entries ?? []), ...page.entries].map((entry) => [entry.path, entry]));
         all = { ...page, entries: [...entries.values()] };
       }
@@ -72,7 +72,7 @@ class Loader {
       setIfNew(this.listing, all);
       this.problem.value = null;
     } catch (error) {
-      if (error instanceof AnswerError) this.problem.value = error;
+      if (error instanceof RequestError) this.problem.value = error;
     }
     this.#restsUntilMs = performance.now() + (performance.now() - beganMs) * REST_FACTOR;
   }

@@ -3,8 +3,8 @@ import { signal } from '@preact/signals';
 import type { Id } from '../../../codec/ids.ts';
 import { type DisplayName, nameWithId } from '../../../codec/text/display-name.ts';
 import { isGateway } from '../api/mode.ts';
-import { ask, request } from '../api/server.ts';
-import { groups, keepFresh, setIfNew, userId } from './store.ts';
+import { request, rpc } from '../api/server.ts';
+import { groups, setIfNew, userId, startPolling } from './store.ts';
 
 /** Names seldom change, and the page's own changes refresh them at once. */
 const NAMES_MS = 30_000;
@@ -45,15 +45,15 @@ export function groupLabel(id: Id): DisplayName {
  * trackers have no names.
  */
 export async function refreshNames(): Promise<void> {
-  const asker = userId.value;
+  const requester = userId.value;
   const [server, people] = await Promise.allSettled([
     isGateway
       ? request<{ display_name: DisplayName | null }>('POST', '/server-name')
-      : ask('find_display_name', { of: { kind: 'server' } }),
-    asker === null ? { colleagues: [] } : ask('list_colleagues', {}),
+      : rpc('find_display_name', { of: { kind: 'server' } }),
+    requester === null ? { colleagues: [] } : rpc('list_colleagues', {}),
   ]);
   if (server.status === 'fulfilled') serverName.value = server.value.display_name;
-  if (people.status === 'fulfilled' && asker === userId.value) setIfNew(colleagues, people.value.colleagues);
+  if (people.status === 'fulfilled' && requester === userId.value) setIfNew(colleagues, people.value.colleagues);
 }
 
 export function followNames(): void {
@@ -62,5 +62,5 @@ export function followNames(): void {
     accounts.value = new Map();
     void refreshNames();
   });
-  keepFresh(async () => (userId.value === null ? undefined : refreshNames()), NAMES_MS);
+  startPolling(async () => (userId.value === null ? undefined : refreshNames()), NAMES_MS);
 }

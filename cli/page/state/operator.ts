@@ -3,9 +3,9 @@ import { computed, signal } from '@preact/signals';
 import { isPolicyAdvice } from '../../../codec/causes/server-warnings.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { AnswerError, ask } from '../api/server.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { factorStatus } from './second-factor.ts';
-import { keepFresh, setIfNew, userId } from './store.ts';
+import { startPolling, setIfNew, userId } from './store.ts';
 
 const ROLE_MS = 60_000;
 const HEALTH_MS = 10_000;
@@ -17,24 +17,24 @@ export const role = signal<Result<ControlApi, 'operator_role'> | null>(null);
 export const isOperator = computed(() => role.value?.operator === true);
 /** The server's health. It is null after a failed request, so that a stale result never shows as good. */
 export const health = signal<Health | null>(null);
-export const healthProblem = signal<AnswerError | null>(null);
+export const healthProblem = signal<RequestError | null>(null);
 /** The warnings that are more than advice about a policy. */
 export const alarms = computed(() => health.value?.server?.warnings.filter(({ code }) => !isPolicyAdvice(code)) ?? []);
 
 async function refreshRole(): Promise<void> {
   const user = userId.value;
-  const answer = user === null ? null : await ask('operator_role', {}).catch(() => null);
+  const answer = user === null ? null : await rpc('operator_role', {}).catch(() => null);
   if (answer !== null && user === userId.value) setIfNew(role, answer);
 }
 
 async function refreshHealth(): Promise<void> {
   try {
-    const answer = await ask('operator_status', {});
+    const answer = await rpc('operator_status', {});
     if (isOperator.value) setIfNew(health, answer);
     healthProblem.value = null;
   } catch (error) {
     health.value = null;
-    if (error instanceof AnswerError) healthProblem.value = error;
+    if (error instanceof RequestError) healthProblem.value = error;
   }
 }
 
@@ -44,13 +44,13 @@ export function followOperator(): void {
   userId.subscribe((user) => {
     stopRole();
     role.value = null;
-    if (user !== null) stopRole = keepFresh(refreshRole, ROLE_MS);
+    if (user !== null) stopRole = startPolling(refreshRole, ROLE_MS);
   });
   // Setting up an app opens the other tabs.
   factorStatus.subscribe(() => isOperator.value && void refreshRole());
   isOperator.subscribe((is) => {
     stopHealth();
     health.value = null;
-    if (is) stopHealth = keepFresh(refreshHealth, HEALTH_MS);
+    if (is) stopHealth = startPolling(refreshHealth, HEALTH_MS);
   });
 }

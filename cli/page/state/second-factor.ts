@@ -1,8 +1,8 @@
 // The state of the user's second factor.
 import { signal } from '@preact/signals';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
-import { ask } from '../api/server.ts';
-import { keepFresh, setIfNew, userId } from './store.ts';
+import { rpc } from '../api/server.ts';
+import { startPolling, setIfNew, userId } from './store.ts';
 
 const STATUS_MS = 60_000;
 
@@ -11,7 +11,7 @@ export const factorStatus = signal<FactorStatus | null>(null);
 
 export async function refreshFactor(): Promise<void> {
   const user = userId.value;
-  const status = user === null ? null : await ask('second_factor_status', {}).catch(() => null);
+  const status = user === null ? null : await rpc('second_factor_status', {}).catch(() => null);
   if (status !== null && user === userId.value) setIfNew(factorStatus, status);
 }
 
@@ -20,6 +20,6 @@ export function followFactor(): void {
   userId.subscribe((user) => {
     stop();
     factorStatus.value = null;
-    if (user !== null) stop = keepFresh(refreshFactor, STATUS_MS);
+    if (user !== null) stop = startPolling(refreshFactor, STATUS_MS);
   });
 }

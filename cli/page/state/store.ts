@@ -7,29 +7,29 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import type { Computer } from '../../desktop/web/answers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { AnswerError, ask, repeatedly, request, takeKey } from '../api/server.ts';
-import { tell } from '../widgets/notices.tsx';
+import { request, RequestError, rpc, createPoller, takeKeyFromUrl } from '../api/server.ts';
+import { showNotice } from '../widgets/notices.tsx';
 
 type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
 
-export const hasKey = isGateway || takeKey();
+export const hasKey = isGateway || takeKeyFromUrl();
 /** The session at a gateway, which replaces `status` there. */
 export const gatewaySession = signal<PageSession | null>(null);
 export const computer = signal<Computer | null>(null);
 export const status = signal<Status | null>(null);
 export const groups = signal<readonly Group[] | null>(null);
 /** Why the groups are not known, or are old. */
-export const groupsProblem = signal<AnswerError | null>(null);
+export const groupsProblem = signal<RequestError | null>(null);
 /** The groups that have a folder on this computer. The daemon knows them without a tracker. */
 export const localGroups = signal<readonly string[]>([]);
 /** The number of join requests for each group that the user manages. */
 export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
 /** Why the daemon or the page's server does not respond; null while it does. */
-export const trouble = signal<AnswerError | null>(null);
+export const connectionProblem = signal<RequestError | null>(null);
 export const userId = computed(() => (status.value ?? gatewaySession.value)?.user_id ?? null);
-export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && trouble.value === null);
+export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && connectionProblem.value === null);
 /** The number of consecutive polls without a leader. One or two are just an election. */
 const leaderless = signal(0);
 /** Whether the daemon or the gateway has no tracker, or none with a quorum. */
@@ -40,16 +40,16 @@ export const isServerDown = computed(() =>
 );
 
 /** Whether the banner already gives the cause of this error. */
-export function isInBanner({ code }: AnswerError): boolean {
-  return trouble.value !== null || (isServerDown.value && OUTAGE_CODES.includes(code));
+export function isInBanner({ code }: RequestError): boolean {
+  return connectionProblem.value !== null || (isServerDown.value && OUTAGE_CODES.includes(code));
 }
 
 /** The current route: `#/group/lab/people` is ['group', 'lab', 'people']. What follows a `?` is the viewer's. */
-export const place = signal(readPlace());
+export const currentRoute = signal(readRoute());
 addEventListener('hashchange', () => {
   // The whole address was pasted into a page that is open.
   if (location.hash.startsWith('#key=')) location.reload();
-  place.value = readPlace();
+  currentRoute.value = readRoute();
 });
 
 /** Whether the user is the group's owner or an admin. */
@@ -59,12 +59,12 @@ export function manages(groupId: Id): boolean {
 }
 
 /** Whether the user is known not to be a member. */
-export function isOutside(groupId: Id): boolean {
+export function isNonMember(groupId: Id): boolean {
   const standing = groups.value?.find(({ group_id }) => group_id === groupId)?.standing;
   return groups.value !== null && standing !== 'owner' && standing !== 'member';
 }
 
-export function go(...parts: readonly string[]): void {
+export function navigate(...parts: readonly string[]): void {
   location.hash = `#/${parts.map(encodeURIComponent).join('/')}`;
 }
 
@@ -72,7 +72,7 @@ export function hrefTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join('/')}`;
 }
 
-function readPlace(): readonly string[] {
+function readRoute(): readonly string[] {
   return location.hash
     .replace(/^#\/?|\?.*/g, '')
     .split('/')
@@ -86,7 +86,7 @@ const FAST_MS = 1_000;
 const SLOW_MS = 5_000;
 
 /** Polls while the page is visible. */
-export function keepFresh(refresh: () => Promise<void>, everyMs: number): () => void {
+export function startPolling(refresh: () => Promise<void>, everyMs: number): () => void {
   let timer: ReturnType<typeof setTimeout>;
   let isOver = false;
   let isRefreshing = false;
@@ -114,26 +114,26 @@ export function setIfNew<T>(target: { value: T }, value: T): void {
   if (JSON.stringify(target.value) !== JSON.stringify(value)) target.value = value;
 }
 
-const askDownloads = repeatedly('show_downloads');
+const pollDownloads = createPoller('show_downloads');
 
 /** Shows a notice for each download that ends while the page is open, in any view. */
 function takeDownloads(rows: readonly DownloadRow[]): void {
   const idOf = ({ group_id, file_name }: DownloadRow) => `${group_id}/${file_name}`;
   const moving = new Set(downloads.value.filter(({ state }) => state === 'downloading').map(idOf));
   for (const row of rows)
-    if (row.state === 'complete' && moving.has(idOf(row))) tell(`${pathOf(row.file_name)} is here.`);
+    if (row.state === 'complete' && moving.has(idOf(row))) showNotice(`${pathOf(row.file_name)} is here.`);
   downloads.value = rows;
 }
 
 export async function refreshDaemon(): Promise<void> {
   try {
-    const [now, transfers] = await Promise.all([ask('status', {}), askDownloads({})]);
+    const [now, transfers] = await Promise.all([rpc('status', {}), pollDownloads({})]);
     status.value = now;
     leaderless.value = now.tracker.connected && now.tracker.leader === null ? leaderless.value + 1 : 0;
     if (transfers) takeDownloads(transfers.downloads);
-    trouble.value = null;
+    connectionProblem.value = null;
   } catch (error) {
-    if (error instanceof AnswerError) trouble.value = error;
+    if (error instanceof RequestError) connectionProblem.value = error;
   }
 }
 
@@ -143,28 +143,28 @@ export async function refreshGroups(): Promise<void> {
     return setIfNew(groups, null);
   }
   try {
-    const { folders = [] } = (isGateway ? null : await ask('list_folder_roots', {}).catch(() => null)) ?? {};
+    const { folders = [] } = (isGateway ? null : await rpc('list_folder_roots', {}).catch(() => null)) ?? {};
     setIfNew(
       localGroups,
       [...new Set(folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id)))].sort(),
     );
-    setIfNew(groups, (await ask('list_groups', {})).groups);
+    setIfNew(groups, (await rpc('list_groups', {})).groups);
     const mayHaveRequests = isGateway
       ? groups.value!.some(({ group_id }) => manages(group_id))
       : status.value?.requests;
-    const requests = mayHaveRequests ? (await ask('list_requests', {})).requests : [];
+    const requests = mayHaveRequests ? (await rpc('list_requests', {})).requests : [];
     const counts = new Map<string, number>();
     for (const { group_id = '' } of requests) counts.set(group_id, (counts.get(group_id) ?? 0) + 1);
     requestCounts.value = counts;
     groupsProblem.value = null;
   } catch (error) {
-    if (error instanceof AnswerError) groupsProblem.value = error;
+    if (error instanceof RequestError) groupsProblem.value = error;
   }
 }
 
 export async function start(): Promise<void> {
-  keepFresh(refreshDaemon, FAST_MS);
-  keepFresh(refreshGroups, SLOW_MS);
+  startPolling(refreshDaemon, FAST_MS);
+  startPolling(refreshGroups, SLOW_MS);
   // Refresh at once after a login or on opening the page, without waiting for the next poll.
   userId.subscribe(() => void refreshGroups());
   computer.value = await request<Computer>('GET', '/computer').catch(() => null);

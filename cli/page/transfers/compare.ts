@@ -4,14 +4,14 @@ import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
-import { AnswerError, ask, STOPPED } from '../api/server.ts';
-import { childrenOf, type Query } from '../state/listing.ts';
+import { RequestError, rpc, STOPPED } from '../api/server.ts';
+import { directoryQuery, type Query } from '../state/listing.ts';
 import { personName } from '../state/names.ts';
 import { choose } from '../widgets/question.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { type DroppedItem, isOsMetadata, OS_METADATA, UNREADABLE } from './dropped.ts';
 import { groupBy } from './group-by.ts';
-import type { Persist, Skip, Task } from './queue.ts';
+import type { RetryRequest, Skip, Task } from './queue.ts';
 import { sha1Of } from './sha1.ts';
 
 const LISTED_MAX = 5;
@@ -55,7 +55,7 @@ interface Taken {
 export async function planDrop(
   destination: Destination,
   items: readonly DroppedItem[],
-  persist: Persist,
+  persist: RetryRequest,
   signal: AbortSignal,
 ): Promise<(Task | Skip)[]> {
   const listing = new Listing(destination, persist, signal);
@@ -65,7 +65,7 @@ export async function planDrop(
   const used = new Set(paths.map(folded));
   const addBeside = async (path: string, content: File): Promise<Task> => {
     for (let number = 2; ; number++) {
-      const free = numbered(path, number);
+      const free = numberedPath(path, number);
       if (used.has(folded(free)) || (await listing.find(free))) continue;
       used.add(folded(free));
       return destination.add(free, content);
@@ -77,7 +77,7 @@ export async function planDrop(
     const path = paths[at]!;
     const entry = await listing.find(path);
     const isFile = entry?.kind === 'file' && entry.path === path;
-    if (content === 'unreadable') plans[at] = { send: () => Promise.reject(new AnswerError(UNREADABLE)) };
+    if (content === 'unreadable') plans[at] = { send: () => Promise.reject(new RequestError(UNREADABLE)) };
     else if (content === 'directory') plans[at] = entry?.kind === 'directory' ? EQUAL : destination.makeDirectory(path);
     else if (await isOsMetadata(items[at]!)) plans[at] = OS_METADATA;
     else if (isFile && (await isEqual(content, entry, signal)))
@@ -91,7 +91,7 @@ export async function planDrop(
     }
     seen.add(folded(path));
   }
-  if (signal.aborted) throw new AnswerError(STOPPED);
+  if (signal.aborted) throw new RequestError(STOPPED);
   const choice = taken.length > 0 ? await askAbout(taken) : null;
   for (const { at, path, content, replacing } of taken) {
     if (choice === 'skip') plans[at] = { skipped: 'The group’s version was kept.' };
@@ -101,7 +101,7 @@ export async function planDrop(
 }
 
 /** Inserts a number before the extension: `plan (2).txt`. */
-export function numbered(path: string, number: number): string {
+export function numberedPath(path: string, number: number): string {
   return path.replace(/([^/])(\.[^./]+)?$/, `$1 (${number})$2`);
 }
 
@@ -119,7 +119,7 @@ function skipOfEqual({ state, file }: EntryRow): Skip | null {
   return file!.copies > 0 ? EQUAL_OFFLINE : null;
 }
 
-/** Prompts for what to do with the files whose names are taken. @throws AnswerError STOPPED if the dialog is closed. */
+/** Prompts for what to do with the files whose names are taken. @throws RequestError STOPPED if the dialog is closed. */
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
   const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, changed_at } }) => {
@@ -136,7 +136,7 @@ async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | '
   const keep = 'Keep both';
   const title = taken.length === 1 ? lastNameOf(taken[0]!.path) : `${plural(taken.length, 'file')} differ`;
   const choice = await choose(title, lines.join('\n'), [skip, ...(canReplace ? [replace] : []), keep]);
-  if (choice === null) throw new AnswerError(STOPPED);
+  if (choice === null) throw new RequestError(STOPPED);
   return choice === skip ? 'skip' : choice === replace ? 'replace' : 'keep';
 }
 
@@ -154,11 +154,11 @@ class Listing {
   /** The directories of which every entry is known. */
   readonly #whole = new Set<string>();
 
-  constructor(destination: Destination, persist: Persist, signal: AbortSignal) {
+  constructor(destination: Destination, persist: RetryRequest, signal: AbortSignal) {
     this.#destination = destination;
     const group_id = destination.groupId;
     this.#list = async (query, after = null) => {
-      const page = await persist(() => ask('list_entries', { group_id, ...query, after }, { signal }));
+      const page = await persist(() => rpc('list_entries', { group_id, ...query, after }, { signal }));
       for (const entry of page.entries) this.#exact.set(entry.path, entry);
       for (const entry of page.entries) this.#similar.set(folded(entry.path), entry);
       return page;
@@ -169,16 +169,16 @@ class Listing {
   async load(paths: readonly string[]): Promise<void> {
     for (const [directory, { length }] of groupBy(paths, parentOf)) {
       if (await this.#isMissing(directory)) continue;
-      let page = await this.#list(childrenOf(directory));
+      let page = await this.#list(directoryQuery(directory));
       if (page.next && page.total / page.entries.length > length + 1) continue;
-      while (page.next) page = await this.#list(childrenOf(directory), page.next);
+      while (page.next) page = await this.#list(directoryQuery(directory), page.next);
       this.#whole.add(directory);
     }
   }
 
   async find(path: string): Promise<EntryRow | null> {
     const isKnown = this.#exact.has(path) || this.#whole.has(parentOf(path)) || (await this.#isMissing(parentOf(path)));
-    if (!isKnown) this.#exact.set(path, (await this.#list({ ...childrenOf(path), scope: 'entry' })).entries[0] ?? null);
+    if (!isKnown) this.#exact.set(path, (await this.#list({ ...directoryQuery(path), scope: 'entry' })).entries[0] ?? null);
     return this.#exact.get(path) ?? this.#similar.get(folded(path)) ?? null;
   }
 
@@ -187,4 +187,4 @@ class Listing {
   }
 }
 
-type Page = Awaited<ReturnType<typeof ask<'list_entries'>>>;
+type Page = Awaited<ReturnType<typeof rpc<'list_entries'>>>;

@@ -1,5 +1,5 @@
 // Reads the files and directories that were dropped on a page, or picked.
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import type { Item, Skip } from './queue.ts';
 
 /** A file or an empty directory. Its path begins with the name of what was dropped. */
@@ -56,18 +56,18 @@ export function keepPageOnDrop(): void {
 
 /**
  * Checks that a file is still readable, since a browser reports an unreadable upload as a broken connection.
- * @throws AnswerError
+ * @throws RequestError
  */
 export async function requireReadable(file: File): Promise<void> {
   try {
     await file.slice(0, 1).arrayBuffer();
   } catch {
-    throw new AnswerError(UNREADABLE);
+    throw new RequestError(UNREADABLE);
   }
 }
 
 /** Returns 16 random hex digits. */
-export function randomWord(): string {
+export function randomId(): string {
   return [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 

@@ -2,10 +2,10 @@
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf, pathOf } from '../../render/paths.ts';
-import { AnswerError, ask } from '../api/server.ts';
 import { computer, refreshDaemon } from '../state/store.ts';
-import { attempt, tell } from '../widgets/notices.tsx';
+import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
+import { RequestError, rpc } from '../api/server.ts';
 
 /** The most numbered copies of one name. */
 const COPIES_MAX = 99;
@@ -23,7 +23,7 @@ export async function download(file: Wanted, folder = computer.value?.downloads 
 }
 
 /** Updates the local copy to the newest version in place. Only the differences are fetched. */
-export async function update(group_id: Id, { path, local_path }: EntryRow): Promise<void> {
+export async function updateLocalCopy(group_id: Id, { path, local_path }: EntryRow): Promise<void> {
   await fetchTo({ group_id, file_name: fileNameOf(path), version: null }, local_path!, `Updating ${path}.`);
 }
 
@@ -36,7 +36,7 @@ export function shortPath(path: string): string {
 
 async function fetchTo(file: Wanted, destination: string, done: string): Promise<void> {
   const begin = (to: string, force: boolean) =>
-    ask('download_file', { ...file, destination: to, force, detach: true, peer: null });
+    rpc('download_file', { ...file, destination: to, force, detach: true, peer: null });
   await attempt(async () => {
     try {
       await begin(destination, false);
@@ -48,7 +48,7 @@ async function fetchTo(file: Wanted, destination: string, done: string): Promise
         await beginBeside(lastNameOf(file.file_name), destination, (to) => begin(to, false));
       else return;
     }
-    tell(done);
+    showNotice(done);
   });
   await refreshDaemon();
 }
@@ -68,6 +68,6 @@ async function beginBeside(name: string, destination: string, begin: (to: string
   }
 }
 
-function isTaken(error: unknown): error is AnswerError {
-  return error instanceof AnswerError && error.code === 'DESTINATION_EXISTS';
+function isTaken(error: unknown): error is RequestError {
+  return error instanceof RequestError && error.code === 'DESTINATION_EXISTS';
 }

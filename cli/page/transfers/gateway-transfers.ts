@@ -9,7 +9,7 @@ import { choose } from '../widgets/question.tsx';
 const MISSING_SHOWN_MAX = 10;
 
 /** Has the browser download a file, or a directory as a ZIP archive. */
-export function save(group_id: Id, path: string, version: number | null = null): Promise<boolean> {
+export function downloadInBrowser(group_id: Id, path: string, version: number | null = null): Promise<boolean> {
   return attempt(async () => {
     const body = JSON.stringify({ group_id, path, ...(version !== null && { version }) });
     const { url, missing } = await request<DownloadCheck>('POST', '/download', { body });

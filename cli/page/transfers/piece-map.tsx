@@ -1,7 +1,7 @@
 // A map of a download's pieces, coloured by the member that each came from.
 import { useEffect, useRef } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import { useAnswer } from '../state/live.tsx';
+import { useQuery } from '../state/live.tsx';
 
 const MAP_MS = 500;
 const CELL_PX = 10;
@@ -10,7 +10,7 @@ const GAP_PX = 2;
 const COLOUR_COUNT = 6;
 
 export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: string }) {
-  const { answer } = useAnswer('show_pieces', { group_id, file_name }, MAP_MS);
+  const { data: answer } = useQuery('show_pieces', { group_id, file_name }, MAP_MS);
   const canvas = useRef<HTMLCanvasElement>(null);
   useEffect(() => {
     if (!answer) return;

@@ -1,7 +1,7 @@
 // Publishes a file under a name that the group already has, as a new version. It asks first, so that nobody overwrites
 // an unseen version.
 
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import { choose } from '../widgets/question.tsx';
 
 export interface PublishOptions {
@@ -15,14 +15,14 @@ export async function publish(name: string, send: (options: PublishOptions) => P
     await send({});
     return true;
   } catch (error) {
-    if (!(error instanceof AnswerError) || error.code !== 'FILE_EXISTS') throw error;
+    if (!(error instanceof RequestError) || error.code !== 'FILE_EXISTS') throw error;
   }
   if (!(await agrees(name, `The group has a file named ${name}. Publish yours as its new version?`))) return false;
   try {
     await send({ replace: true });
     return true;
   } catch (error) {
-    if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
+    if (!(error instanceof RequestError) || error.code !== 'VERSION_CONFLICT') throw error;
   }
   const question = `Somebody has published a newer version of ${name}. Publish yours anyway?`;
   if (!(await agrees(name, question))) return false;

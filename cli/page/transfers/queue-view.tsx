@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { formatSize } from '../../render/numbers.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { groupBy } from './group-by.ts';
-import { canRetry, clear, isActive, type Row, retry, shownRows, stop } from './queue.ts';
+import { canRetry, clearQueue, isActive, type Row, retry, shownRows, stop } from './queue.ts';
 
 /** Rows that wait or are done come in pages, so that a large directory does not slow the page down. */
 const ROWS_PER_PAGE = 100;
@@ -16,16 +16,16 @@ const LISTED_MAX = 5;
  */
 type Verb = 'sent' | 'added';
 
-const SHARED_WORDS = {
+const SHARED_LABELS = {
   checking: 'Checking',
   waiting: 'Waiting',
   paused: 'Paused',
   skipped: 'Skipped',
   stopped: 'Stopped',
 };
-const WORDS: Readonly<Record<Verb, Record<Row['state'], string>>> = {
-  sent: { ...SHARED_WORDS, sending: 'Sending', sent: 'Sent', failed: 'Not sent' },
-  added: { ...SHARED_WORDS, sending: 'Adding', sent: 'Added', failed: 'Not added' },
+const LABELS: Readonly<Record<Verb, Record<Row['state'], string>>> = {
+  sent: { ...SHARED_LABELS, sending: 'Sending', sent: 'Sent', failed: 'Not sent' },
+  added: { ...SHARED_LABELS, sending: 'Adding', sent: 'Added', failed: 'Not added' },
 };
 
 /** Shows the upload queue. @param staysOpen keeps listing the files after all have been sent. */
@@ -56,7 +56,7 @@ export function UploadQueue({ verb, staysOpen = false }: { verb: Verb; staysOpen
         {isBusy ? (
           <Action text="Stop all" onClick={() => stop(rows)} />
         ) : (
-          <button type="button" class="plain" aria-label="Dismiss the uploads" onClick={clear}>
+          <button type="button" class="plain" aria-label="Dismiss the uploads" onClick={clearQueue}>
             <Icon name="close" />
           </button>
         )}
@@ -99,7 +99,7 @@ function QueueRow({ row, verb, state, note }: Pick<Row, 'state' | 'note'> & { ro
         <span>{path}</span>
         <span class="quiet">
           {size > 0 && `${formatSize(size)} · `}
-          <b>{(state === 'sending' && note) || WORDS[verb][state]}</b>
+          <b>{(state === 'sending' && note) || LABELS[verb][state]}</b>
           {detail && ` · ${detail}`}
         </span>
       </div>

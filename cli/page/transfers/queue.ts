@@ -7,7 +7,7 @@
 import { signal } from '@preact/signals';
 import { asSentence } from '../../../codec/text/sentence.ts';
 import { isGateway } from '../api/mode.ts';
-import { AnswerError, STOPPED, UNREACHABLE } from '../api/server.ts';
+import { RequestError, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { groupBy } from './group-by.ts';
 import { keepAwake } from './wake-lock.ts';
 
@@ -20,9 +20,9 @@ const RETRY_MS = { first: 250, max: 3_000 } as const;
 const DRAW_MS = 100;
 const WITHOUT_TRACKERS = ['NO_QUORUM', 'TRACKER_UNREACHABLE', 'TIMEOUT', 'CLOSED', 'OVERLOADED', 'OUTCOME_UNKNOWN'];
 /** The errors with which the rest of the batch would also fail. */
-const OF_BATCH = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'NO_SUCH_LINK', 'BAD_CREDENTIALS', 'NO_KEY'];
+const BATCH_ERRORS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'NO_SUCH_LINK', 'BAD_CREDENTIALS', 'NO_KEY'];
 /** The errors that outdate the plan, so that a retry compares and prompts again. */
-const OF_PLAN = ['VERSION_CONFLICT', 'FILE_EXISTS', 'DESTINATION_EXISTS', 'PATH_NOT_FOUND'];
+const PLAN_ERRORS = ['VERSION_CONFLICT', 'FILE_EXISTS', 'DESTINATION_EXISTS', 'PATH_NOT_FOUND'];
 
 export interface Item {
   /** The path that its row shows. */
@@ -42,16 +42,16 @@ export interface Skip {
 }
 
 export interface Task {
-  /** Sends the file. It is called again after an error, and then resumes where it can. @throws AnswerError */
+  /** Sends the file. It is called again after an error, and then resumes where it can. @throws RequestError */
   send(progress: Progress): Promise<Skip | undefined>;
   /** Frees what the server keeps for it. @returns a warning for its row. */
   discard?(): string | undefined;
 }
 
 /** Retries a request for as long as it fails with a temporary error. */
-export type Persist = <T>(work: () => Promise<T>) => Promise<T>;
+export type RetryRequest = <T>(work: () => Promise<T>) => Promise<T>;
 /** Plans a batch: returns a task or a skip reason for each item. */
-export type Plan<I> = (items: readonly I[], persist: Persist, signal: AbortSignal) => Promise<readonly (Task | Skip)[]>;
+export type Plan<I> = (items: readonly I[], persist: RetryRequest, signal: AbortSignal) => Promise<readonly (Task | Skip)[]>;
 
 interface Batch {
   readonly plan: Plan<never>;
@@ -78,7 +78,7 @@ let rows: Row[] = [];
 let waiting: Row[] = [];
 const running = new Set<Row>();
 /** The batches that have sent a file since their last `onSent`. */
-const fruitful = new Set<Batch>();
+const progressed = new Set<Batch>();
 let rowCount = 0;
 let isDrawDue = false;
 
@@ -132,7 +132,7 @@ export function stop(some: readonly Row[]): void {
 }
 
 /** Stops and forgets everything. */
-export function clear(): void {
+export function clearQueue(): void {
   for (const row of rows) if (row.state === 'failed') row.task?.discard?.();
   stop(rows);
   rows = [];
@@ -154,8 +154,8 @@ async function planRows(some: readonly Row[]): Promise<void> {
     const own = new Set(some);
     const earlier = rows.filter((row) => row.id < some[0]!.id && !own.has(row) && paths.has(row.item.path));
     while (earlier.some(isActive)) await pause(RETRY_MS.first, over.signal);
-    const persist: Persist = (work) =>
-      persistently(work, over.signal, (state, note) => show(state ?? 'checking', note));
+    const persist: RetryRequest = (work) =>
+      withRetries(work, over.signal, (state, note) => show(state ?? 'checking', note));
     const items = some.map(({ item }) => item as never);
     const plans = await some[0]!.batch.plan(items, persist, over.signal);
     for (const [at, row] of some.entries()) {
@@ -192,9 +192,9 @@ async function run(row: Row): Promise<void> {
   set(row, 'sending');
   try {
     const send = () => row.task!.send({ signal, report });
-    const skip = await persistently(send, signal, (state, note) => show(state ?? 'sending', note));
+    const skip = await withRetries(send, signal, (state, note) => show(state ?? 'sending', note));
     set(row, skip ? 'skipped' : 'sent', skip?.skipped);
-    fruitful.add(row.batch);
+    progressed.add(row.batch);
   } catch (error) {
     if (!signal.aborted) fail(row, error);
   }
@@ -204,9 +204,9 @@ async function run(row: Row): Promise<void> {
 
 function fail(row: Row, error: unknown): void {
   const isAlike = ({ batch, state }: Row) => batch === row.batch && state === 'waiting';
-  for (const one of [row, ...(OF_BATCH.includes(codeOf(error)) ? rows.filter(isAlike) : [])])
+  for (const one of [row, ...(BATCH_ERRORS.includes(codeOf(error)) ? rows.filter(isAlike) : [])])
     set(one, 'failed', sentenceOf(error));
-  if (!OF_PLAN.includes(codeOf(error))) return;
+  if (!PLAN_ERRORS.includes(codeOf(error))) return;
   row.task!.discard?.();
   row.task = null;
 }
@@ -215,7 +215,7 @@ function fail(row: Row, error: unknown): void {
  * Runs `work`, retrying temporary errors with backoff.
  * @param show is called when a pause begins, and with null when it has ended.
  */
-async function persistently<T>(
+async function withRetries<T>(
   work: () => Promise<T>,
   signal: AbortSignal,
   show: (state: 'paused' | null, note?: string) => void,
@@ -228,7 +228,7 @@ async function persistently<T>(
     } catch (error) {
       const isTemporary = codeOf(error) === TEMPORARY || (isGateway && WITHOUT_TRACKERS.includes(codeOf(error)));
       if (!isTemporary) throw error;
-      if (count > 0) show('paused', (error as AnswerError).message);
+      if (count > 0) show('paused', (error as RequestError).message);
       await pause(Math.min(RETRY_MS.first * 2 ** count, RETRY_MS.max), signal);
     }
   }
@@ -243,15 +243,15 @@ async function pause(ms: number, signal: AbortSignal): Promise<void> {
     signal.addEventListener('abort', end);
     setTimeout(end, signal.aborted ? 0 : ms);
   });
-  if (signal.aborted) throw new AnswerError(STOPPED);
+  if (signal.aborted) throw new RequestError(STOPPED);
 }
 
 function codeOf(error: unknown): string {
-  return error instanceof AnswerError ? error.code : '';
+  return error instanceof RequestError ? error.code : '';
 }
 
 function sentenceOf(error: unknown): string {
-  if (!(error instanceof AnswerError)) return String(error);
+  if (!(error instanceof RequestError)) return String(error);
   return [asSentence(error.message), error.advice].join(' ').trim();
 }
 
@@ -261,7 +261,7 @@ function set(row: Row, state: Row['state'], note: string | null = null): Row {
   return Object.assign(row, { state, note });
 }
 
-let toldAtMs = 0;
+let notifiedAtMs = 0;
 
 function draw(): void {
   isDrawDue = false;
@@ -270,10 +270,10 @@ function draw(): void {
   keepAwake(isBusy);
   // A listener that is always there would keep the page out of the browser's back-forward cache.
   (isBusy ? addEventListener : removeEventListener)('beforeunload', askFirst);
-  if (isBusy && performance.now() - toldAtMs < RETRY_MS.max) return;
-  if (fruitful.size > 0) toldAtMs = performance.now();
-  for (const batch of fruitful) batch.onSent();
-  fruitful.clear();
+  if (isBusy && performance.now() - notifiedAtMs < RETRY_MS.max) return;
+  if (progressed.size > 0) notifiedAtMs = performance.now();
+  for (const batch of progressed) batch.onSent();
+  progressed.clear();
 }
 
 function askFirst(event: Event): void {

@@ -9,7 +9,7 @@ import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
-import { Chooser } from '../widgets/chooser.tsx';
+import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
@@ -47,7 +47,7 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
   };
   return (
     <Dialog title={`Share in ${groupName(groupId)}`} onClose={onClose}>
-      <Chooser start="" onFile={({ path }) => share(path)}>
+      <PathChooser start="" onFile={({ path }) => share(path)}>
         {({ path }) => (
           <>
             <PickButton text="Choose other files" onPicked={shareDropped} />
@@ -56,7 +56,7 @@ export function ShareDialog({ groupId, onClose }: ShareProps) {
             </button>
           </>
         )}
-      </Chooser>
+      </PathChooser>
     </Dialog>
   );
 }

@@ -1,9 +1,9 @@
 // Uploads to `mt web`. A browser hides a file's path, so the page's server gets a copy, and moves that into the synced folder or shares it.
 
 import { lastNameOf, parentOf } from '../../render/paths.ts';
-import { AnswerError, ask, request } from '../api/server.ts';
+import { request, RequestError, rpc } from '../api/server.ts';
 import { type Destination, planDrop, type Save } from './compare.ts';
-import { type DroppedItem, randomWord, requireReadable, UNREADABLE } from './dropped.ts';
+import { type DroppedItem, requireReadable, UNREADABLE, randomId } from './dropped.ts';
 import { groupBy } from './group-by.ts';
 import { publish } from './publish.ts';
 import type { Item, Plan, Progress, Skip, Task } from './queue.ts';
@@ -73,10 +73,10 @@ async function makeParents(groupId: Id, path: string): Promise<void> {
 }
 
 async function makeUnlessThere(group_id: Id, path: string): Promise<void> {
-  await ask('make_directory', { group_id, path }).catch(async (error: unknown) => {
-    if (!(error instanceof AnswerError) || error.code !== 'DESTINATION_EXISTS') throw error;
+  await rpc('make_directory', { group_id, path }).catch(async (error: unknown) => {
+    if (!(error instanceof RequestError) || error.code !== 'DESTINATION_EXISTS') throw error;
     const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
-    if ((await ask('list_entries', { group_id, ...query })).entries[0]?.kind !== 'directory') throw error;
+    if ((await rpc('list_entries', { group_id, ...query })).entries[0]?.kind !== 'directory') throw error;
   });
 }
 
@@ -94,7 +94,7 @@ export function shareCopy(group_id: Id, { path: name, parts }: Share): Task {
     send: async (progress) => {
       if (parts.every(({ content }) => content === 'directory')) {
         const message = `${name} has no files in it`;
-        throw new AnswerError({ code: 'EMPTY', message, suggestion: 'There is nothing to share.' });
+        throw new RequestError({ code: 'EMPTY', message, suggestion: 'There is nothing to share.' });
       }
       const isShared = await withCopy(parts, progress, (batch) =>
         publish(name, (options) =>
@@ -112,7 +112,7 @@ export function shareCopy(group_id: Id, { path: name, parts }: Share): Task {
 /** Returns the task that shares a local path without copying it. */
 export function shareInPlace(group_id: Id, path: string, name: string): Task {
   const send = async (progress: Progress): Promise<Skip | undefined> =>
-    (await publish(name, (options) => ask('upload_file', { path, group_id, ...options }, reading(progress))))
+    (await publish(name, (options) => rpc('upload_file', { path, group_id, ...options }, reading(progress))))
       ? undefined
       : DECLINED;
   return { send };
@@ -134,7 +134,7 @@ async function withCopy(
   { signal, report }: Progress,
   use: (batch: string) => Promise<boolean>,
 ): Promise<boolean> {
-  const batch = randomWord();
+  const batch = randomId();
   const size = parts.reduce((sum, part) => sum + part.size, 0);
   const put = (query: Record<string, string>, body: Blob | '') =>
     request('PUT', `/dropped?${new URLSearchParams({ batch, ...query })}`, { body, signal });
@@ -143,7 +143,7 @@ async function withCopy(
   try {
     for (const { path, content } of parts) {
       if (content === 'unreadable')
-        throw new AnswerError({ ...UNREADABLE, message: `The browser cannot read ${path}` });
+        throw new RequestError({ ...UNREADABLE, message: `The browser cannot read ${path}` });
       if (content === 'directory') await put({ path, kind: 'directory' }, '');
       for (let offset = 0; content !== 'directory' && (offset === 0 || offset < content.size); offset += STEP_BYTES) {
         const body = content.slice(offset, offset + STEP_BYTES);

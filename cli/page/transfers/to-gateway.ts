@@ -2,7 +2,7 @@
 import type { UploadCheck } from '../../../codec/control/page-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { childOf, parentOf } from '../../render/paths.ts';
-import { AnswerError, ask, request } from '../api/server.ts';
+import { RequestError, rpc, request } from '../api/server.ts';
 import { type Destination, planDrop, type Save } from './compare.ts';
 import type { DroppedItem } from './dropped.ts';
 import type { Plan } from './queue.ts';
@@ -30,7 +30,7 @@ export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem
       const now = await check({ path, as_of });
       // An earlier attempt may have made it.
       const isThere = now.existing?.path === now.path && !now.existing.is_file;
-      if (!isThere) await ask('make_directory', { group_id, path: now.path });
+      if (!isThere) await rpc('make_directory', { group_id, path: now.path });
     };
     const destination: Destination = {
       groupId: group_id,
@@ -43,7 +43,7 @@ export function planAtGateway(group_id: Id, directory: string): Plan<DroppedItem
           existing?.editor === editor && existing.changed_at === changed_at && existing.sha1 === file?.sha1;
         if (!existing || isSeen) return send(content, place, existing);
         const changed = { code: 'VERSION_CONFLICT', message: `"${path}" has changed in the group` };
-        return { send: () => Promise.reject(new AnswerError(changed)) };
+        return { send: () => Promise.reject(new RequestError(changed)) };
       },
     };
     return await planDrop(destination, items, persist, signal);

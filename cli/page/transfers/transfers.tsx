@@ -2,14 +2,14 @@
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { formatRate, formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupName } from '../state/names.ts';
 import { downloads, refreshDaemon, status } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
-import { Some } from '../widgets/some.tsx';
+import { CardList } from '../widgets/some.tsx';
 import { PieceMap } from './piece-map.tsx';
 
 const ORDER: readonly DownloadRow['state'][] = ['downloading', 'paused', 'failed', 'complete'];
@@ -34,13 +34,13 @@ export function TransfersView() {
         </div>
       )}
       <div class="transfers">
-        <Some rows={rows}>
+        <CardList rows={rows}>
           {(row) => (
             <li key={`${row.group_id}/${row.file_name}`}>
               <Transfer row={row} />
             </li>
           )}
-        </Some>
+        </CardList>
       </div>
     </section>
   );
@@ -49,7 +49,7 @@ export function TransfersView() {
 function Transfer({ row }: { row: DownloadRow }) {
   const ref = { group_id: row.group_id, file_name: row.file_name };
   const act = (method: 'pause_download' | 'resume_download' | 'cancel_download') =>
-    attempt(() => ask(method, ref)).then(refreshDaemon);
+    attempt(() => rpc(method, ref)).then(refreshDaemon);
   const isActive = row.state === 'downloading';
   return (
     <article>

@@ -2,8 +2,8 @@
 // retries give up during an outage, and start from the first byte when a HEAD returns 503.
 
 import { withCause } from '../../../codec/causes/causes.ts';
-import { AnswerError, STOPPED } from '../api/server.ts';
-import { randomWord, requireReadable } from './dropped.ts';
+import { RequestError, STOPPED } from '../api/server.ts';
+import { randomId, requireReadable } from './dropped.ts';
 import { type Progress, SMALL_BYTES_MAX, type Task, TEMPORARY } from './queue.ts';
 
 /** The bytes per request: the most that an outage wastes behind a proxy that buffers requests. */
@@ -15,7 +15,7 @@ const SILENCE_MS_MAX = 45_000;
  * other for ever.
  */
 const RESTARTS_MAX = 3;
-const NO_ANSWER = { code: TEMPORARY, ...withCause('The server does not answer', 'upload_cut') };
+const NO_RESPONSE = { code: TEMPORARY, ...withCause('The server does not answer', 'upload_cut') };
 
 type Library = typeof import('tus-js-client');
 type Response = import('tus-js-client').HttpResponse;
@@ -28,10 +28,10 @@ let failedUrl: string | undefined;
  * error names.
  */
 export function loadTus(): Promise<Library> {
-  library ??= (failedUrl ? import(`${failedUrl}?${randomWord()}`) : import('tus-js-client')).catch((error: Error) => {
+  library ??= (failedUrl ? import(`${failedUrl}?${randomId()}`) : import('tus-js-client')).catch((error: Error) => {
     failedUrl ??= /https?:[^\s?]+\.js/.exec(error.message)?.[0];
     library = null;
-    throw new AnswerError(NO_ANSWER);
+    throw new RequestError(NO_RESPONSE);
   });
   return library;
 }
@@ -49,16 +49,16 @@ export class TusTask implements Task {
     this.#endpoint = new URL(endpoint, location.href).href;
     this.#file = file;
     // With `key`, the gateway recognises a creation whose response was lost.
-    this.#metadata = { ...metadata, mtime: (Math.max(0, file.lastModified) / 1_000).toFixed(3), key: randomWord() };
+    this.#metadata = { ...metadata, mtime: (Math.max(0, file.lastModified) / 1_000).toFixed(3), key: randomId() };
   }
 
   async send(progress: Progress): Promise<undefined> {
     const { Upload } = await loadTus();
-    if (progress.signal.aborted) throw new AnswerError(STOPPED);
+    if (progress.signal.aborted) throw new RequestError(STOPPED);
     try {
       await this.#attempt(Upload, progress);
     } catch (error) {
-      const isCut = error instanceof AnswerError && error.reason === NO_ANSWER.cause;
+      const isCut = error instanceof RequestError && error.reason === NO_RESPONSE.cause;
       if (isCut && !this.#isAllSent) await requireReadable(this.#file);
       throw error;
     }
@@ -74,18 +74,18 @@ export class TusTask implements Task {
   #attempt(Upload: Library['Upload'], { signal, report }: Progress): Promise<void> {
     const { size } = this.#file;
     let resolve: () => void;
-    let reject: (error: AnswerError) => void;
+    let reject: (error: RequestError) => void;
     const promise = new Promise<void>((...settle) => {
       [resolve, reject] = settle;
     });
     let timer = 0;
-    const fail = (error: AnswerError): void => {
+    const fail = (error: RequestError): void => {
       void upload.abort();
       reject(error);
     };
     const expectMore = (): void => {
       clearTimeout(timer);
-      timer = setTimeout(() => fail(new AnswerError(NO_ANSWER)), SILENCE_MS_MAX);
+      timer = setTimeout(() => fail(new RequestError(NO_RESPONSE)), SILENCE_MS_MAX);
     };
     const upload = new Upload(this.#file, {
       endpoint: this.#endpoint,
@@ -110,10 +110,10 @@ export class TusTask implements Task {
         fail(this.#errorOf(request.getMethod(), response));
         throw new Error('Refused');
       },
-      onError: () => fail(new AnswerError(NO_ANSWER)),
+      onError: () => fail(new RequestError(NO_RESPONSE)),
       onSuccess: () => resolve(),
     });
-    const onStop = () => fail(new AnswerError(STOPPED));
+    const onStop = () => fail(new RequestError(STOPPED));
     signal.addEventListener('abort', onStop);
     expectMore();
     upload.start();
@@ -123,7 +123,7 @@ export class TusTask implements Task {
     });
   }
 
-  #errorOf(method: string, response: Response): AnswerError {
+  #errorOf(method: string, response: Response): RequestError {
     const status = response.getStatus();
     const [code, sentence] = response.getHeader('upload-error')?.split(' ') ?? [];
     // Without that header, the response is a proxy's.
@@ -132,16 +132,16 @@ export class TusTask implements Task {
       : `The upload was refused on its way to the server (HTTP ${status})`;
     if ([408, 429, 502, 503, 504].includes(status)) {
       const brief = response.getHeader('upload-error-message');
-      return new AnswerError(brief ? { code: TEMPORARY, message: decodeURIComponent(brief) } : NO_ANSWER);
+      return new RequestError(brief ? { code: TEMPORARY, message: decodeURIComponent(brief) } : NO_RESPONSE);
     }
     // The next HEAD distinguishes an offset mismatch from a real conflict.
-    const again = new AnswerError({ code: TEMPORARY, message: 'The upload is being resumed' });
+    const again = new RequestError({ code: TEMPORARY, message: 'The upload is being resumed' });
     if (method === 'PATCH' && status === 409) return again;
     this.#isAllSent = false;
     if (method !== 'POST' && code === 'NO_SUCH_FILE') {
       this.#url = null;
       if (++this.#restartCount <= RESTARTS_MAX) return again;
     }
-    return new AnswerError({ code: code ?? 'REFUSED', ...withCause(message, 'other') });
+    return new RequestError({ code: code ?? 'REFUSED', ...withCause(message, 'other') });
   }
 }

@@ -15,13 +15,13 @@ export function wantsVersions(): boolean {
 
 /** Opens a file in the viewer with a new history entry, so that Back closes it. */
 export function openViewer(path: string): void {
-  history.pushState(AFTER_LISTING, '', addressOf(path));
+  history.pushState(AFTER_LISTING, '', viewerUrlOf(path));
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
 /** Changes the viewed file without adding a history entry. null closes the viewer. */
-export function viewInstead(path: string | null): void {
-  history.replaceState(history.state, '', addressOf(path));
+export function replaceViewedPath(path: string | null): void {
+  history.replaceState(history.state, '', viewerUrlOf(path));
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
 
@@ -30,13 +30,13 @@ export function viewInstead(path: string | null): void {
  * viewer stays on this page.
  */
 export function closeViewer(): void {
-  if (history.state !== AFTER_LISTING) return viewInstead(null);
+  if (history.state !== AFTER_LISTING) return replaceViewedPath(null);
   // Going back takes a moment, in which a second call must not go back further.
   history.replaceState(null, '');
   history.back();
 }
 
-export function addressOf(path: string | null): string {
+export function viewerUrlOf(path: string | null): string {
   const listing = location.hash.slice(1).split('?')[0]!;
   const fragment = path === null ? listing : `${listing}?view=${path.split('/').map(encodeURIComponent).join('/')}`;
   return location.pathname + location.search + (fragment && `#${fragment}`);

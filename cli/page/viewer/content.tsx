@@ -14,10 +14,10 @@ import { Player } from './player.tsx';
 import {
   Caption,
   noPreview,
-  notLoaded,
+  throwNotLoaded,
   type ReadText,
   readText,
-  Sentence,
+  ViewerMessage,
   TEXT_BYTES_MAX,
   useLoaded,
   type ViewedFile,
@@ -41,7 +41,7 @@ const VIEWS: Readonly<Record<PreviewKind, (props: Props) => ComponentChildren>> 
   text: Text,
   markdown: Text,
   csv: Text,
-  none: () => <Sentence problem={noPreview()} />,
+  none: () => <ViewerMessage problem={noPreview()} />,
 };
 
 export function Content({ file }: Props) {
@@ -52,7 +52,7 @@ export function Content({ file }: Props) {
 /** Shows a picture, without the swipe and zoom that gallery.tsx adds. */
 function Picture({ file }: Props) {
   const picture = useLoaded(file.key, (signal) => loadPicture(file, signal));
-  if (picture === null || picture instanceof Error) return <Sentence problem={picture} />;
+  if (picture === null || picture instanceof Error) return <ViewerMessage problem={picture} />;
   return (
     <>
       <div class="picture" ref={(box) => box?.replaceChildren(picture.image)} />
@@ -70,14 +70,14 @@ function Text({ file }: Props) {
   const label = `${kind === 'csv' ? 'Table' : 'Text'} of ${file.path}`;
   const read = useLoaded(`${kind} ${chosen} ${file.key}`, async (signal) => {
     const found = await readText(file, bytesMax, signal, chosen);
-    return { ...found, view: await viewOf(file, found, kind, label) };
+    return { ...found, view: await textViewOf(file, found, kind, label) };
   });
   useLayoutEffect(() => {
     if (read !== null) shownText.value = read instanceof Error ? null : { path: file.path, chosen };
   }, [read]);
-  if (read === null || read instanceof Error) return <Sentence problem={read} />;
+  if (read === null || read instanceof Error) return <ViewerMessage problem={read} />;
   const { text, view, isCut, encoding } = read;
-  if (text === '') return <Sentence problem={noPreview('This file is empty')} />;
+  if (text === '') return <ViewerMessage problem={noPreview('This file is empty')} />;
   return (
     <div class="document">
       {view}
@@ -105,7 +105,7 @@ function Text({ file }: Props) {
   );
 }
 
-export async function viewOf(
+export async function textViewOf(
   file: ViewedFile,
   { text, isCut }: Pick<ReadText, 'text' | 'isCut'>,
   kind: PreviewKind,
@@ -113,6 +113,6 @@ export async function viewOf(
 ): Promise<ComponentChildren> {
   if (kind === 'csv') return <Table rows={parseCsv(text, isCut)} label={label} />;
   if (kind !== 'markdown') return <textarea readOnly aria-label={label} value={text} />;
-  const { Markdown } = await import('./markdown.tsx').catch(notLoaded);
+  const { Markdown } = await import('./markdown.tsx').catch(throwNotLoaded);
   return <Markdown file={file} text={text} label={label} />;
 }

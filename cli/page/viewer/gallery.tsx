@@ -3,9 +3,9 @@
 import type { default as PhotoSwipe, SlideData } from 'photoswipe';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
-import { viewInstead } from './address.ts';
-import { isDrawing, type LoadedPicture, loadPicture } from './picture.ts';
-import { Caption, notLoaded, Sentence, useLoaded, type ViewedFile } from './source.tsx';
+import { replaceViewedPath } from './address.ts';
+import { isVectorImage, type LoadedPicture, loadPicture } from './picture.ts';
+import { Caption, throwNotLoaded, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
 
 /**
  * Turns off the loading indicator. PhotoSwipe omits any element whose name is set to false, but its types list only
@@ -20,7 +20,7 @@ export function Gallery({ files, file }: { files: readonly ViewedFile[]; file: V
   const box = useRef<HTMLDivElement>(null);
   const slides = useRef<Slides>(null);
   const [, redraw] = useState({});
-  const library = useLoaded('', () => import('photoswipe').catch(notLoaded));
+  const library = useLoaded('', () => import('photoswipe').catch(throwNotLoaded));
   useLayoutEffect(() => {
     if (library === null || library instanceof Error) return;
     slides.current = new Slides(library.default, box.current!, () => redraw({}));
@@ -34,7 +34,7 @@ export function Gallery({ files, file }: { files: readonly ViewedFile[]; file: V
       <div class="gallery" ref={box} />
       {isPicture(file) &&
         (outcome === null || outcome instanceof Error ? (
-          <Sentence problem={outcome} />
+          <ViewerMessage problem={outcome} />
         ) : (
           <Caption text={outcome.remark} />
         ))}
@@ -113,7 +113,7 @@ class Slides {
     const { image } = outcome;
     const width = image.naturalWidth || DRAWING_PIXELS;
     const height = image.naturalHeight || DRAWING_PIXELS;
-    const scale = isDrawing(file!) ? DRAWING_PIXELS / Math.max(width, height) : 1;
+    const scale = isVectorImage(file!) ? DRAWING_PIXELS / Math.max(width, height) : 1;
     image.className = 'pswp__img';
     return { type: 'picture', image, width: width * scale, height: height * scale };
   }
@@ -163,7 +163,7 @@ class Slides {
     swipe.on('change', () => {
       if (swipe.currIndex === this.#index) return;
       this.#index = swipe.currIndex;
-      viewInstead(this.#files[this.#index]!.path);
+      replaceViewedPath(this.#files[this.#index]!.path);
     });
     this.#swipe = swipe;
     swipe.init();

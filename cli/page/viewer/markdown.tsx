@@ -7,7 +7,7 @@ import { type MarkdownElement, parseMarkdown } from './formats/markdown.ts';
 import { PIXELS_MAX } from './formats/pixels.ts';
 import { Scroller } from './formats/scroller.tsx';
 import { type LoadedPicture, loadPicture } from './picture.ts';
-import { type Neighbour, noPreview, useLoaded, type ViewedFile } from './source.tsx';
+import { type ReferencedFile, noPreview, useLoaded, type ViewedFile } from './source.tsx';
 
 /**
  * The most pictures shown per file, because each takes a few requests. Together they share the pixel limit of one
@@ -59,7 +59,7 @@ function nodesOf(file: ViewedFile, text: string): ComponentChildren {
 }
 
 /** Returns a queue that loads one picture at a time, because `mt web` keeps only its latest content URLs. */
-function pictureQueue(): (target: Neighbour) => Load {
+function pictureQueue(): (target: ReferencedFile) => Load {
   let last: Promise<unknown> = Promise.resolve();
   let pixelsLeft = PIXELS_MAX;
   return (target) => (signal) => {

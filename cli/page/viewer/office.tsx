@@ -4,17 +4,17 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { closeViewer } from './address.ts';
-import { type FrameAnswer, type OfficeFile, OfficeRefusal, REFUSALS, unpackOffice } from './formats/office-zip.ts';
-import { noPreview, readBytes, Sentence, useLoaded, type ViewedFile } from './source.tsx';
+import { type FrameMessage, type OfficeFile, OfficeRefusal, REFUSALS, unpackOffice } from './formats/office-zip.ts';
+import { noPreview, readBytes, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
 
 /** The largest office file that is shown, because the whole file is held in memory. */
 const OFFICE_BYTES_MAX = 64 * 2 ** 20;
 /** The time limit for rendering. A small file can still cause endless work, such as one picture a million times. */
-const DRAW_MS_MAX = 30_000;
+const RENDER_MS_MAX = 30_000;
 
 export function Office({ file }: { file: ViewedFile }) {
   const office = useLoaded(file.key, (signal) => load(file, signal));
-  if (office === null || office instanceof Error) return <Sentence problem={office} />;
+  if (office === null || office instanceof Error) return <ViewerMessage problem={office} />;
   return <Frame office={office} title={`Preview of ${file.path}`} />;
 }
 
@@ -35,8 +35,8 @@ function Frame({ office, title }: { office: OfficeFile; title: string }) {
   const frame = useRef<HTMLIFrameElement>(null);
   const [outcome, setOutcome] = useState<'shown' | Error | null>(null);
   useLayoutEffect(() => {
-    const deadline = setTimeout(() => setOutcome(noPreview('This file takes too long to show')), DRAW_MS_MAX);
-    const onMessage = ({ source, data }: MessageEvent<FrameAnswer>) => {
+    const deadline = setTimeout(() => setOutcome(noPreview('This file takes too long to show')), RENDER_MS_MAX);
+    const onMessage = ({ source, data }: MessageEvent<FrameMessage>) => {
       if (source === null || source !== frame.current?.contentWindow) return;
       // A frame without an origin can only be addressed as '*'.
       if (data === 'ready') return frame.current.contentWindow!.postMessage(office, '*');
@@ -52,11 +52,11 @@ function Frame({ office, title }: { office: OfficeFile; title: string }) {
       removeEventListener('message', onMessage);
     };
   }, []);
-  if (outcome instanceof Error) return <Sentence problem={outcome} />;
+  if (outcome instanceof Error) return <ViewerMessage problem={outcome} />;
   return (
     <>
       <iframe ref={frame} src="/office.html" sandbox="allow-scripts" title={title} />
-      {outcome === null && <Sentence problem={null} />}
+      {outcome === null && <ViewerMessage problem={null} />}
     </>
   );
 }

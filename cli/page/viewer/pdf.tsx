@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
 import { PIXELS_MAX } from './formats/pixels.ts';
 import { Scroller } from './formats/scroller.tsx';
-import { noPreview, notLoaded, Sentence, useLoaded, type ViewedFile } from './source.tsx';
+import { noPreview, throwNotLoaded, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
 
 /** The directory of pdf.js's own files (esbuild.config.ts). */
 declare const PDFJS_URL: string;
@@ -32,7 +32,7 @@ interface Annotation {
   readonly richText?: { readonly str: string };
 }
 
-interface Opened {
+interface OpenedPdf {
   readonly library: typeof PdfJs;
   readonly pdf: PdfJs.PDFDocumentProxy;
   /** The first page's aspect ratio, which is assumed for the other pages until they are loaded. */
@@ -44,23 +44,23 @@ export function Pdf({ file }: { file: ViewedFile }) {
   const opened = useLoaded(`${password}\n${file.key}`, (signal) => open(file, password, signal));
   if (opened instanceof Error && opened.name === 'PasswordException')
     return <PasswordForm isWrong={password !== ''} onPassword={setPassword} />;
-  if (opened === null || opened instanceof Error) return <Sentence problem={opened} />;
+  if (opened === null || opened instanceof Error) return <ViewerMessage problem={opened} />;
   return <Pages opened={opened} label={`Pages of ${file.path}`} />;
 }
 
-async function open(file: ViewedFile, password: string, signal: AbortSignal): Promise<Opened> {
+async function open(file: ViewedFile, password: string, signal: AbortSignal): Promise<OpenedPdf> {
   // The newest feature for which pdf.js's legacy build has no polyfill.
   if (!('withResolvers' in (Promise as object))) tooOld();
   if (file.size === 0) throw noPreview('This file is empty');
   const loading: Promise<typeof PdfJs> = import(`${PDFJS_URL}pdf.js`).catch((error) =>
-    error instanceof SyntaxError || error instanceof ReferenceError ? tooOld() : notLoaded(),
+    error instanceof SyntaxError || error instanceof ReferenceError ? tooOld() : throwNotLoaded(),
   );
   const [library, url] = await Promise.all([loading, file.locate()]);
   signal.throwIfAborted();
   // Starts our own worker, because pdf.js would wait for a busy worker to exit, and would parse in the page if it could
   // start none.
   const port = new Worker(`${PDFJS_URL}pdf.worker.js`, { type: 'module' });
-  const failed = new Promise((resolve) => port.addEventListener('error', resolve)).then(notLoaded);
+  const failed = new Promise((resolve) => port.addEventListener('error', resolve)).then(throwNotLoaded);
   const verbosity = library.VerbosityLevel.ERRORS;
   const task = library.getDocument({
     url,
@@ -72,7 +72,7 @@ async function open(file: ViewedFile, password: string, signal: AbortSignal): Pr
     disableAutoFetch: true,
     rangeChunkSize: RANGE_BYTES,
     useWorkerFetch: false,
-    BinaryDataFactory: OwnFiles,
+    BinaryDataFactory: PdfDataFiles,
   });
   signal.addEventListener('abort', () => {
     task.destroy().catch(() => {});
@@ -99,7 +99,7 @@ function tooOld(): never {
  * Fetches pdf.js's data files: character maps, two symbol fonts, and the decoders for scans. Other fonts that a file
  * lacks come from the system.
  */
-class OwnFiles {
+class PdfDataFiles {
   async fetch({ filename }: { filename: string }): Promise<Uint8Array> {
     const response = await fetch(PDFJS_URL + encodeURIComponent(filename));
     if (!response.ok) throw new Error(`pdf.js has no file ${filename}`);
@@ -125,15 +125,15 @@ function PasswordForm({ isWrong, onPassword }: { isWrong: boolean; onPassword: (
   );
 }
 
-function Pages({ opened, label }: { opened: Opened; label: string }) {
+function Pages({ opened, label }: { opened: OpenedPdf; label: string }) {
   const scroller = useRef<HTMLElement>(null);
-  const [room, setRoom] = useState(0);
+  const [availableWidth, setAvailableWidth] = useState(0);
   const [level, setLevel] = useState(ZOOMS.indexOf(1));
-  const width = Math.floor(Math.min(room, PAGE_WIDTH_MAX) * ZOOMS[level]!);
+  const width = Math.floor(Math.min(availableWidth, PAGE_WIDTH_MAX) * ZOOMS[level]!);
   const widthBefore = useRef(width);
   const topBefore = scroller.current?.scrollTop ?? 0;
   useLayoutEffect(() => {
-    const resizes = new ResizeObserver(([entry]) => setRoom(entry!.contentRect.width));
+    const resizes = new ResizeObserver(([entry]) => setAvailableWidth(entry!.contentRect.width));
     resizes.observe(scroller.current!);
     return () => resizes.disconnect();
   }, []);
@@ -167,7 +167,7 @@ function Pages({ opened, label }: { opened: Opened; label: string }) {
   );
 }
 
-function Page({ opened, number, width }: { opened: Opened; number: number; width: number }) {
+function Page({ opened, number, width }: { opened: OpenedPdf; number: number; width: number }) {
   const sheet = useRef<HTMLDivElement>(null);
   const [isNear, setIsNear] = useState(false);
   const [aspect, setAspect] = useState(opened.aspect);
@@ -206,7 +206,7 @@ function Page({ opened, number, width }: { opened: Opened; number: number; width
       )}
       <div class="page" style={{ width: `${width}px`, height: `${width / aspect}px` }}>
         <div ref={sheet} />
-        {hasFailed && <Sentence problem={noPreview(`Page ${number} could not be shown`)} />}
+        {hasFailed && <ViewerMessage problem={noPreview(`Page ${number} could not be shown`)} />}
       </div>
     </>
   );

@@ -21,7 +21,7 @@ export interface LoadedPicture {
   readonly remark: string | null;
 }
 
-/** Loads a picture, or the server's converted copy if the browser cannot read it. @throws AnswerError */
+/** Loads a picture, or the server's converted copy if the browser cannot read it. @throws RequestError */
 export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promise<LoadedPicture> {
   if (file.size === 0) throw noPreview('This file is empty');
   const url = await file.locate();
@@ -49,12 +49,12 @@ export async function loadPicture(file: ViewedFile, signal: AbortSignal): Promis
 /**
  * Loads `src` into a detached image.
  * @returns null if the browser cannot read it.
- * @throws AnswerError if it has too many pixels.
+ * @throws RequestError if it has too many pixels.
  */
 async function loadImage(file: ViewedFile, src: string, signal: AbortSignal): Promise<HTMLImageElement | null> {
   signal.throwIfAborted();
   const image = Object.assign(new Image(), { alt: `Preview of ${file.path}`, draggable: false });
-  const isRefused = () => !isDrawing(file) && isTooLarge(image);
+  const isRefused = () => !isVectorImage(file) && isTooLarge(image);
   let poll: ReturnType<typeof setInterval> | undefined;
   const isLoaded = await new Promise<boolean>((resolve) => {
     poll = setInterval(() => (signal.aborted || isRefused()) && resolve(false), HEADER_POLL_MS);
@@ -70,7 +70,7 @@ async function loadImage(file: ViewedFile, src: string, signal: AbortSignal): Pr
 
 /**
  * Loads the server's converted copy of a picture that the browser cannot read.
- * @throws AnswerError with the reason why there is no copy.
+ * @throws RequestError with the reason why there is no copy.
  */
 async function loadCopy(file: ViewedFile, head: Uint8Array, signal: AbortSignal): Promise<HTMLImageElement> {
   const format = isHeic(head) ? 'HEIC' : isTiff(head) ? 'TIFF' : null;
@@ -126,6 +126,6 @@ function withEndMarker(jpeg: Uint8Array): Promise<string> {
 }
 
 /** Reports whether the file is a vector image, which has no pixel size and scales freely. */
-export function isDrawing({ path }: ViewedFile): boolean {
+export function isVectorImage({ path }: ViewedFile): boolean {
   return /\.svg$/i.test(path);
 }

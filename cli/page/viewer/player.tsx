@@ -1,7 +1,7 @@
 // Plays video and audio. A browser that lacks one of a file's two codecs plays the other track, and reports no error.
 import { useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
-import { Caption, noPreview, Sentence, useLoaded, type ViewedFile } from './source.tsx';
+import { Caption, noPreview, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
 
 /** A video element with the vendor properties by which Chrome, Firefox and Safari report whether there is sound. */
 interface Video extends HTMLVideoElement {
@@ -14,8 +14,8 @@ export function Player({ file }: { file: ViewedFile }) {
   const url = useLoaded(file.key, file.locate);
   const [problem, setProblem] = useState<Error | null>(null);
   const [remark, setRemark] = useState<string | null>(null);
-  if (typeof url !== 'string') return <Sentence problem={url} />;
-  if (problem) return <Sentence problem={problem} />;
+  if (typeof url !== 'string') return <ViewerMessage problem={url} />;
+  if (problem) return <ViewerMessage problem={problem} />;
   const Tag = previewKindOf(file.path) as 'video';
   const refusal = 'This browser cannot play this file, and may lack its codec. Download it to try another player';
   const explain = () => file.locate().then(() => setProblem(noPreview(refusal)), setProblem);

@@ -1,8 +1,8 @@
 // The viewer's description of a file, the functions that read it, and the message that replaces it when it cannot be
 // shown.
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
-import { AnswerError, UNREACHABLE } from '../api/server.ts';
+import type { ThumbnailResult } from '../../../codec/control/read-api.ts';
+import { RequestError, UNREACHABLE } from '../api/server.ts';
 import { type DecodedText, decodeText } from './formats/text.ts';
 import { NOT_LOADED } from './load.ts';
 
@@ -16,16 +16,16 @@ export interface ViewedFile {
   readonly key: string;
   /**
    * Returns the URL of one version's bytes, which supports range requests.
-   * @throws AnswerError if no computer can supply them.
+   * @throws RequestError if no computer can supply them.
    */
   readonly locate: () => Promise<string>;
   /** Requests a copy of a picture in a format that every browser shows. null: the server does not have this version. */
-  readonly convert: ((signal: AbortSignal) => Promise<ThumbnailAnswer>) | null;
+  readonly convert: ((signal: AbortSignal) => Promise<ThumbnailResult>) | null;
   /** Resolves a relative URL in this file. @returns null if the target is outside the group or the link. */
-  readonly resolve: (url: string) => Neighbour | null;
+  readonly resolve: (url: string) => ReferencedFile | null;
 }
 
-export interface Neighbour {
+export interface ReferencedFile {
   /** The URL of the page that shows the target. */
   readonly href: string;
   /** Looks up the target. @returns null if there is no such file. */
@@ -36,16 +36,16 @@ export interface ReadText extends DecodedText {
   readonly isCut: boolean;
 }
 
-export function noPreview(message = 'There is no preview for this file'): AnswerError {
-  return new AnswerError({ code: 'NO_PREVIEW', message });
+export function noPreview(message = 'There is no preview for this file'): RequestError {
+  return new RequestError({ code: 'NO_PREVIEW', message });
 }
 
 /** Throws the error for a library that could not be fetched. */
-export function notLoaded(): never {
-  throw new AnswerError({ code: 'NOT_LOADED', message: NOT_LOADED.replace(/\.$/, '') });
+export function throwNotLoaded(): never {
+  throw new RequestError({ code: 'NOT_LOADED', message: NOT_LOADED.replace(/\.$/, '') });
 }
 
-/** Reads at most `length` bytes from a URL. @throws AnswerError with the server's message. */
+/** Reads at most `length` bytes from a URL. @throws RequestError with the server's message. */
 export async function readBytes(
   url: string,
   length: number,
@@ -57,13 +57,13 @@ export async function readBytes(
     if (response.ok) return new Uint8Array(await response.arrayBuffer()).subarray(0, length);
     const isOurs = response.headers.get('content-type')?.startsWith('text/plain');
     const message = (isOurs && (await response.text()).trim().replace(/\.$/, '')) || 'The file could not be read';
-    throw new AnswerError({ code: 'REFUSED', message });
+    throw new RequestError({ code: 'REFUSED', message });
   } catch (error) {
-    throw error instanceof AnswerError ? error : new AnswerError(UNREACHABLE);
+    throw error instanceof RequestError ? error : new RequestError(UNREACHABLE);
   }
 }
 
-/** Reads and decodes at most `bytesMax` bytes of a file. @throws AnswerError, also if the file is not text. */
+/** Reads and decodes at most `bytesMax` bytes of a file. @throws RequestError, also if the file is not text. */
 export async function readText(
   file: ViewedFile,
   bytesMax: number,
@@ -101,10 +101,10 @@ export function useLoaded<T>(key: string, load: (signal: AbortSignal) => Promise
  * reader.
  * @param problem null: the file is still loading.
  */
-export function Sentence({ problem }: { problem: Error | null }) {
+export function ViewerMessage({ problem }: { problem: Error | null }) {
   if (problem === null) return <p class="sentence quiet">Loading …</p>;
   const known =
-    problem instanceof AnswerError ? problem : noPreview('The viewer cannot show this file. Download it to open it');
+    problem instanceof RequestError ? problem : noPreview('The viewer cannot show this file. Download it to open it');
   const advice = known.advice;
   return (
     <p class={known.code === 'NO_PREVIEW' ? 'sentence' : 'sentence problem'} role="status">

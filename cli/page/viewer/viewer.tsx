@@ -9,11 +9,11 @@ import { lastNameOf } from '../../render/paths.ts';
 import { useModal } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { dialogs, Notices } from '../widgets/notices.tsx';
-import { closeViewer, viewInstead, wantsVersions } from './address.ts';
+import { closeViewer, replaceViewedPath, wantsVersions } from './address.ts';
 import { Content } from './content.tsx';
 import { Scroller } from './formats/scroller.tsx';
 import { Gallery } from './gallery.tsx';
-import { Sentence, type ViewedFile } from './source.tsx';
+import { ViewerMessage, type ViewedFile } from './source.tsx';
 
 /** The most files of the listing that are loaded to find the open file's neighbours. */
 const SEARCHED_FILES_MAX = 1_000;
@@ -39,7 +39,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
   const name = lastNameOf(path);
   const row = files.filter((other) => isInGallery(other.path) === isInGallery(path));
   const at = row.findIndex((other) => other.path === path);
-  const step = (by: number) => at >= 0 && row[at + by] && viewInstead(row[at + by]!.path);
+  const step = (by: number) => at >= 0 && row[at + by] && replaceViewedPath(row[at + by]!.path);
   const shown = file instanceof Error ? null : file;
   const needsMore = at < 0 ? shown !== null && files.length < SEARCHED_FILES_MAX : at === row.length - 1;
   useEffect(() => {
@@ -102,7 +102,7 @@ export function Viewer({ path, file, files, onLast, details, versions, children 
           ))}
       </header>
       <div class="stage">
-        {shown === null && <Sentence problem={file as Error | null} />}
+        {shown === null && <ViewerMessage problem={file as Error | null} />}
         {shown && isInGallery(path) && <Gallery files={at < 0 ? [shown] : row} file={shown} />}
         {shown && previewKindOf(path) !== 'image' && <Content key={shown.key} file={shown} />}
       </div>

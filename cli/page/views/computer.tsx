@@ -3,23 +3,23 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { LocalFolders } from '../folder/local-folders.tsx';
 import { TopFolderSettings } from '../folder/top-folder.tsx';
 import { Computers } from '../people/computers.tsx';
 import { OwnNameButton } from '../people/display-name.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel } from '../state/names.ts';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
 import { sharePath } from '../transfers/share.tsx';
-import { Chooser } from '../widgets/chooser.tsx';
+import { PathChooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { Fact } from '../widgets/fact.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
-import { Some } from '../widgets/some.tsx';
+import { CardList } from '../widgets/some.tsx';
 import { AtLoginSwitch } from './program.tsx';
 import { ProxyButton } from './proxy.tsx';
 
@@ -37,9 +37,9 @@ const SHARE_STATES: Record<ShareRow['state'], string> = {
 };
 
 export function ComputerView() {
-  const trackers = useAnswer('tracker_status', {}, SHARES_MS).answer?.trackers ?? [];
+  const trackers = useQuery('tracker_status', {}, SHARES_MS).data?.trackers ?? [];
   const reachable = trackers.filter((tracker) => tracker.reachable).length;
-  const gatewayUrl = useAnswer('gateway_address', {}, GATEWAY_MS).answer?.url;
+  const gatewayUrl = useQuery('gateway_address', {}, GATEWAY_MS).data?.url;
   const onlyHere = status.value?.only_here ?? 0;
   return (
     <section class="computer">
@@ -90,7 +90,7 @@ export function LogOutHere() {
     <ConfirmButton
       action="Log out"
       question="Log out? Syncing and sharing stop until you log in again. Your files stay on this computer."
-      onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
+      onYes={() => attempt(() => rpc('logout', {})).then(refreshDaemon)}
     />
   );
 }
@@ -110,19 +110,19 @@ function stateOf({ note, state }: ShareRow): string {
 }
 
 function Shares() {
-  const { answer, problem, refresh } = useAnswer('show_shares', { singles: true }, SHARES_MS);
+  const { data: answer, problem, refresh } = useQuery('show_shares', { singles: true }, SHARES_MS);
   if (answer === null) return <Loading problem={problem} />;
   const { shares } = answer;
   if (shares.length === 0) return null;
   const stop = ({ group_id, file_name }: ShareRow) =>
     attempt(
-      () => ask('stop_share', { group_id, file_name }),
+      () => rpc('stop_share', { group_id, file_name }),
       `${pathOf(file_name)} is no longer shared from here.`,
     ).then(refresh);
   return (
     <>
       <h2>Single files shared from here ({shares.length})</h2>
-      <Some rows={shares}>
+      <CardList rows={shares}>
         {(file) => (
           <li key={`${file.group_id}/${file.file_name}`}>
             <Icon name={file.state === 'shared' ? 'file' : 'warning'} />
@@ -152,7 +152,7 @@ function Shares() {
             </button>
           </li>
         )}
-      </Some>
+      </CardList>
     </>
   );
 }
@@ -162,7 +162,7 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
   const [isOpen, setIsOpen] = useState(false);
   const { group_id, file_name } = file;
   const relocate = async (path: string) => {
-    if (!(await attempt(() => ask('relocate', { group_id, file_name, path }), `${pathOf(file_name)} is shared again.`)))
+    if (!(await attempt(() => rpc('relocate', { group_id, file_name, path }), `${pathOf(file_name)} is shared again.`)))
       return;
     setIsOpen(false);
     await onFound();
@@ -174,13 +174,13 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
       </button>
       {isOpen && (
         <Dialog title={`Where is ${pathOf(file_name)} now?`} onClose={() => setIsOpen(false)}>
-          <Chooser start="" onFile={({ path }) => relocate(path)}>
+          <PathChooser start="" onFile={({ path }) => relocate(path)}>
             {({ path }) => (
               <button type="button" class="quiet-button" onClick={() => relocate(path)}>
                 Use this folder
               </button>
             )}
-          </Chooser>
+          </PathChooser>
         </Dialog>
       )}
     </>
@@ -189,10 +189,10 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
 
 function Limits() {
   const [limits, setLimits] = useState<{ up: number; down: number } | null>(null);
-  useEffect(() => void ask('limits', { up: null, down: null }).then(setLimits, () => {}), []);
+  useEffect(() => void rpc('limits', { up: null, down: null }).then(setLimits, () => {}), []);
   if (!limits) return null;
   const set = (change: { up: number | null; down: number | null }) =>
-    attempt(async () => setLimits(await ask('limits', change)), 'Saved the limit.');
+    attempt(async () => setLimits(await rpc('limits', change)), 'Saved the limit.');
   return (
     <form class="limits" onSubmit={(event) => event.preventDefault()}>
       <LimitField text="Upload limit" value={limits.up} onSet={(up) => set({ up, down: null })} />

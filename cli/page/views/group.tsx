@@ -9,42 +9,42 @@ import { CopyWarning } from '../files/space.tsx';
 import { TrashView } from '../files/trash.tsx';
 import { FolderSettings } from '../folder/folder-settings.tsx';
 import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
-import { TroubleList } from '../folder/trouble-list.tsx';
-import { troublesOf } from '../folder/troubles.ts';
 import { PeopleView } from '../people/people.tsx';
-import { useAnswer } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
-import { groups, hrefTo, isOutside, isServerDown, manages, place, requestCounts } from '../state/store.ts';
+import { groups, hrefTo, isServerDown, manages, requestCounts, isNonMember, currentRoute } from '../state/store.ts';
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { Waiting } from './groups.tsx';
 import { StoringDialog, StoringLine } from './storing.tsx';
+import { ProblemList } from '../folder/trouble-list.tsx';
+import { folderProblemsOf } from '../folder/troubles.ts';
+import { useQuery } from '../state/live.tsx';
+import { RequestBadge } from './groups.tsx';
 
 const STATUS_MS = 1_500;
 
 export function GroupView({ groupId }: { groupId: Id }) {
-  const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
+  const { data: answer, problem, refresh } = useQuery('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
   const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
   const [isSharing, setIsSharing] = useState(false);
   const picker = useRef<HTMLInputElement>(null);
-  const [, , tab = 'files', ...names] = place.value;
+  const [, , tab = 'files', ...names] = currentRoute.value;
   const directory = names.join('/');
   const target = { groupId, directory: folder && directory };
   const drop = useDrop(target);
-  const hasGateway = !!useLinks(groupId).answer?.gateway_url;
+  const hasGateway = !!useLinks(groupId).data?.gateway_url;
   const isManager = manages(groupId);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
-  const troubles = useMemo(
-    () => (answer && !hasNone ? troublesOf(answer, isServerDown.value) : []),
+  const problems = useMemo(
+    () => (answer && !hasNone ? folderProblemsOf(answer, isServerDown.value) : []),
     [answer, hasNone, isServerDown.value],
   );
-  const isStopped = troubles[0]?.severity === 'stopped';
+  const isStopped = problems[0]?.severity === 'stopped';
   const progress = `${answer?.status} ${answer?.devices.filter(({ up_to_date }) => up_to_date).length}`;
   const statusLine = folder && (
-    <StatusLine folder={folder} troubles={troubles} isStale={problem !== null} onChanged={refresh} />
+    <StatusLine folder={folder} problems={problems} isStale={problem !== null} onChanged={refresh} />
   );
-  if (troubles[0]?.remedy === 'stop' && folder) {
+  if (problems[0]?.remedy === 'stop' && folder) {
     return (
       <section class="group">
         <GroupHead groupId={groupId} />
@@ -52,7 +52,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
       </section>
     );
   }
-  if (!folder && isOutside(groupId)) return <NotMember groupId={groupId} />;
+  if (!folder && isNonMember(groupId)) return <NotMember groupId={groupId} />;
   return (
     <section class="group" {...drop.listeners}>
       <GroupHead groupId={groupId}>
@@ -72,9 +72,9 @@ export function GroupView({ groupId }: { groupId: Id }) {
       </GroupHead>
       {statusLine ??
         ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
-      {!folder && troubles.length > 0 && (
+      {!folder && problems.length > 0 && (
         <div class="status-line">
-          <TroubleList folder={answer!} troubles={troubles} onChanged={refresh} />
+          <ProblemList folder={answer!} problems={problems} onChanged={refresh} />
         </div>
       )}
       {!isStopped && <CopyWarning groupId={groupId} progress={progress} />}
@@ -127,7 +127,7 @@ export function NotMember({ groupId }: { groupId: Id }) {
 export function GroupHead({ groupId, children }: { groupId: Id; children?: preact.ComponentChildren }) {
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
   const [showsStoring, setShowsStoring] = useState(false);
-  const isAtFiles = (place.value[2] ?? 'files') === 'files';
+  const isAtFiles = (currentRoute.value[2] ?? 'files') === 'files';
   return (
     <>
       <header class={isAtFiles && group?.stored ? 'head is-brief' : 'head'}>
@@ -162,7 +162,7 @@ export function Tab({ groupId, name, text, here, count }: TabProps) {
   return (
     <a href={hrefTo('group', groupId, name)} aria-current={here === name ? 'page' : undefined}>
       {text}
-      {count !== undefined && <Waiting count={count} />}
+      {count !== undefined && <RequestBadge count={count} />}
     </a>
   );
 }

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { JoinForm } from '../people/join.tsx';
 import { NewGroup } from '../people/new-group.tsx';
 import { Loading } from '../state/live.tsx';
@@ -12,9 +12,9 @@ import {
   groups,
   groupsProblem,
   hrefTo,
-  isOutside,
+  isNonMember,
   localGroups,
-  place,
+  currentRoute,
   refreshGroups,
   requestCounts,
 } from '../state/store.ts';
@@ -36,7 +36,7 @@ export function GroupList({ children }: { children: preact.ComponentChildren }) 
     `${group_id} ${display_name}`.toLowerCase().includes(wanted.toLowerCase()),
   );
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
-  const ended = localGroups.value.filter(isOutside);
+  const ended = localGroups.value.filter(isNonMember);
   const own = found
     .filter(isOwn)
     .sort((a, b) => (a.display_name ?? a.group_id).localeCompare(b.display_name ?? b.group_id));
@@ -63,7 +63,7 @@ export function GroupList({ children }: { children: preact.ComponentChildren }) 
         {own.map((group) => (
           <GroupLink key={group.group_id} groupId={group.group_id}>
             {requestCounts.value.has(group.group_id) ? (
-              <Waiting count={requestCounts.value.get(group.group_id)!} />
+              <RequestBadge count={requestCounts.value.get(group.group_id)!} />
             ) : (
               <span class="quiet member-count">{plural(group.members, 'member')}</span>
             )}
@@ -110,7 +110,7 @@ function GroupLink({ groupId, children }: { groupId: Id; children?: preact.Compo
     <li>
       <a
         href={hrefTo('group', groupId)}
-        aria-current={place.value[0] === 'group' && place.value[1] === groupId ? 'page' : undefined}
+        aria-current={currentRoute.value[0] === 'group' && currentRoute.value[1] === groupId ? 'page' : undefined}
       >
         <Icon name="folder" />
         <span class="name" title={groupLabel(groupId)}>
@@ -123,12 +123,12 @@ function GroupLink({ groupId, children }: { groupId: Id; children?: preact.Compo
 }
 
 /** A badge with the number of pending join requests. */
-export function Waiting({ count }: { count: number }) {
-  const words = `${count} ${count === 1 ? 'person asks' : 'people ask'} to join`;
+export function RequestBadge({ count }: { count: number }) {
+  const label = `${count} ${count === 1 ? 'person asks' : 'people ask'} to join`;
   return (
-    <b class="count" title={words}>
+    <b class="count" title={label}>
       {count}
-      <span class="hidden"> {words.replace(/^\d+ /, '')}</span>
+      <span class="hidden"> {label.replace(/^\d+ /, '')}</span>
     </b>
   );
 }
@@ -136,7 +136,7 @@ export function Waiting({ count }: { count: number }) {
 function OtherGroup({ group_id, owner, standing }: Group) {
   const join = () =>
     attempt(
-      () => ask('join_group', { group_id }),
+      () => rpc('join_group', { group_id }),
       `Asked ${personName(owner)} to let you into ${groupLabel(group_id)}.`,
     );
   return (

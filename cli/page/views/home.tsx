@@ -7,12 +7,12 @@ import type { RecentRow } from '../../../codec/tracker/activity-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf, pathOf } from '../../render/paths.ts';
-import { AnswerError, ask } from '../api/server.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { EntryLink, LinkedFile } from '../files/entry-link.tsx';
 import { NoActivity } from '../files/history.tsx';
-import { Loading, useAnswer } from '../state/live.tsx';
+import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel } from '../state/names.ts';
-import { hrefTo, isInBanner, isOutside, place } from '../state/store.ts';
+import { hrefTo, isInBanner, isNonMember, currentRoute } from '../state/store.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -21,7 +21,7 @@ const RECENT_MS = 5_000;
 /** The debounce delay of the search. A search reads every name, so it is never polled. */
 const TYPING_MS = 150;
 
-const DEEDS: Partial<Record<RecentRow['type'], string>> = {
+const ACTION_LABELS: Partial<Record<RecentRow['type'], string>> = {
   published: 'Added by',
   restored: 'Restored by',
   removed: 'Deleted by',
@@ -32,7 +32,7 @@ const DEEDS: Partial<Record<RecentRow['type'], string>> = {
 export function HomeView(): JSX.Element {
   const [words, setWords] = useState('');
   const text = words.trim();
-  const [, viewedGroup] = place.value;
+  const [, viewedGroup] = currentRoute.value;
   return (
     <section class="home">
       <h1>Home</h1>
@@ -47,14 +47,14 @@ export function HomeView(): JSX.Element {
           onInput={({ currentTarget }) => setWords(currentTarget.value)}
         />
       </label>
-      {text === '' ? <Recent /> : <Found text={text} />}
+      {text === '' ? <Recent /> : <SearchResults text={text} />}
       {viewedGroup !== undefined && <LinkedFile key={viewedGroup} groupId={viewedGroup} />}
     </section>
   );
 }
 
 function Recent(): JSX.Element {
-  const { answer, problem } = useAnswer('list_recent', {}, RECENT_MS);
+  const { data: answer, problem } = useQuery('list_recent', {}, RECENT_MS);
   if (answer === null || (problem && !isInBanner(problem))) return <NoActivity problem={problem} />;
   if (answer.rows.length === 0) return <p class="empty">There are no recent changes to show.</p>;
   return (
@@ -72,7 +72,7 @@ function Recent(): JSX.Element {
               isGone={row.present_path === null}
               at={row.at}
             >
-              {deedOf(row)} {personLabel(row.user_id)}
+              {actionLabelOf(row)} {personLabel(row.user_id)}
             </Row>
           );
         })}
@@ -82,21 +82,21 @@ function Recent(): JSX.Element {
   );
 }
 
-function deedOf({ type, renamed_from, file_name }: RecentRow): string {
-  if (renamed_from === null) return DEEDS[type] ?? 'Changed by';
+function actionLabelOf({ type, renamed_from, file_name }: RecentRow): string {
+  if (renamed_from === null) return ACTION_LABELS[type] ?? 'Changed by';
   return lastNameOf(renamed_from) === lastNameOf(file_name!) ? 'Moved by' : 'Renamed by';
 }
 
-function Found({ text }: { text: string }): JSX.Element {
-  const [found, setFound] = useState<(Result<ControlApi, 'search_groups'> & { text: string }) | AnswerError | null>(
+function SearchResults({ text }: { text: string }): JSX.Element {
+  const [found, setFound] = useState<(Result<ControlApi, 'search_groups'> & { text: string }) | RequestError | null>(
     null,
   );
   useEffect(() => {
     const typed = new AbortController();
     const search = async (): Promise<void> => {
-      const result = await ask('search_groups', { text }, { signal: typed.signal }).then(
+      const result = await rpc('search_groups', { text }, { signal: typed.signal }).then(
         (answer) => ({ ...answer, text }),
-        (error: AnswerError) => error,
+        (error: RequestError) => error,
       );
       if (!typed.signal.aborted) setFound(result);
     };
@@ -106,7 +106,7 @@ function Found({ text }: { text: string }): JSX.Element {
       typed.abort();
     };
   }, [text]);
-  if (found === null || found instanceof AnswerError) return <Loading problem={found} />;
+  if (found === null || found instanceof RequestError) return <Loading problem={found} />;
   const { entries, total } = found;
   return (
     <>
@@ -119,7 +119,7 @@ function Found({ text }: { text: string }): JSX.Element {
       )}
       <ul aria-label="Results">
         {entries
-          .filter(({ group_id }) => !isOutside(group_id))
+          .filter(({ group_id }) => !isNonMember(group_id))
           .map(({ group_id, path, kind, changed_at, editor }) => (
             <Row
               key={`${group_id}/${path}`}

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { AtLogin, Update } from '../../desktop/web/answers.ts';
 import { request } from '../api/server.ts';
 import { NOT_AT_LOGIN } from '../folder/first-run.tsx';
-import { keepFresh } from '../state/store.ts';
+import { startPolling } from '../state/store.ts';
 import { attempt } from '../widgets/notices.tsx';
 
 /** How often the page polls for an update. The page's server returns the result of its daily check. */
@@ -36,7 +36,7 @@ export function AtLoginSwitch() {
 export function UpdateOffer() {
   const [update, setUpdate] = useState<Update | null>(null);
   const refresh = async () => setUpdate((await request<{ update: Update | null }>('GET', '/update')).update);
-  useEffect(() => keepFresh(refresh, UPDATE_MS), []);
+  useEffect(() => startPolling(refresh, UPDATE_MS), []);
   if (update === null) return null;
   return (
     <p class="update">

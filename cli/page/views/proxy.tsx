@@ -1,6 +1,6 @@
 // The dialog that sets this computer's HTTP proxy.
 import { useEffect, useState } from 'preact/hooks';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { refreshDaemon } from '../state/store.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
@@ -17,7 +17,7 @@ export function ProxyDialog({ onClose }: { onClose: () => void }) {
   const [problem, setProblem] = useState<string | null>(null);
   useEffect(() => {
     void attempt(async () => {
-      const now = await ask('show_proxy', {});
+      const now = await rpc('show_proxy', {});
       setAddress((typed) => typed || (now.proxy ?? ''));
       setUser((typed) => typed || (now.user ?? ''));
       setProblem(now.problem);
@@ -26,7 +26,7 @@ export function ProxyDialog({ onClose }: { onClose: () => void }) {
   const hasLogin = address.trim() !== '' && user.trim() !== '';
   const save = async () => {
     const login = hasLogin ? { user: user.trim(), password } : null;
-    if (!(await attempt(() => ask('set_proxy', { address, login })))) return;
+    if (!(await attempt(() => rpc('set_proxy', { address, login })))) return;
     onClose();
     await refreshDaemon();
   };

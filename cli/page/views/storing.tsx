@@ -1,15 +1,15 @@
 // The line that shows whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
 import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
-import type { Stored } from '../../../codec/tracker/store-api.ts';
-import { AnswerError, ask } from '../api/server.ts';
 import { groupLabel, personName } from '../state/names.ts';
 import { type Group, refreshGroups } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
+import { RequestError, rpc } from '../api/server.ts';
 
-const MEANING: Readonly<Record<Stored, string>> = {
+const MEANING: Readonly<Record<GroupStoreStatus, string>> = {
   on: 'The server keeps a copy of the files and their earlier versions, as long as its disk has room. They are available even when all other computers are off. If the server has an off-site copy, it includes them.',
   off: 'The owner has turned storing off. A file is available only while a member’s computer that has it is on, and it is gone if all of those computers are lost.',
   waiting:
@@ -40,16 +40,16 @@ export function StoringDialog({ group, onClose }: { group: Group; onClose: () =>
   const change = (on: boolean, force = false) =>
     attempt(async () => {
       try {
-        const now = await ask('store_group', { group_id, on, force });
+        const now = await rpc('store_group', { group_id, on, force });
         await refreshGroups();
         if (now.stored !== 'waiting') return onClose();
-        throw new AnswerError({
+        throw new RequestError({
           code: 'WAITING',
           message: 'The server cannot store this group yet',
           suggestion: 'Ask whoever runs it.',
         });
       } catch (error) {
-        if (!(error instanceof AnswerError) || error.code !== 'NEEDS_ATTENTION') throw error;
+        if (!(error instanceof RequestError) || error.code !== 'NEEDS_ATTENTION') throw error;
         setOnlyCopies(error.message);
       }
     });

@@ -3,13 +3,13 @@ import { useState } from 'preact/hooks';
 import { causeOf, explain } from '../../../codec/causes/causes.ts';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
-import { computer, isServerDown, refreshDaemon, status, trouble } from '../state/store.ts';
+import { computer, isServerDown, refreshDaemon, status, connectionProblem } from '../state/store.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProxyDialog } from './proxy.tsx';
 
-export function TroubleBar() {
-  const why = trouble.value;
+export function ProblemBanner() {
+  const why = connectionProblem.value;
   if (why?.code === 'DAEMON_UNREACHABLE') {
     // A new installation has no daemon yet, and shows the welcome view instead.
     return status.value === null && !computer.value?.is_set_up ? null : <StoppedDaemon />;
@@ -32,7 +32,7 @@ export function TroubleBar() {
 function ServerDown() {
   const [isSettingProxy, setIsSettingProxy] = useState(false);
   const { connected, error } = status.value!.tracker;
-  const reason = error && causeOf(error)?.isOfOutage ? error : { message: '', cause: 'offline' };
+  const reason = error && causeOf(error)?.isOutage ? error : { message: '', cause: 'offline' };
   const { title, text: advice } = explain(connected ? { message: '', cause: 'unavailable' } : reason);
   // The dialog is beside the banner, so that it is not coloured or announced as a part of it.
   return (

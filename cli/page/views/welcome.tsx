@@ -1,7 +1,7 @@
 // The view for a user who is not logged in: join with a code, log in, or create an account.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { AnswerError, ask, request } from '../api/server.ts';
+import { RequestError, rpc, request } from '../api/server.ts';
 import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
 import { JoinForm, logInHere, UserFields } from '../people/join.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/store.ts';
@@ -90,7 +90,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
       if (isNew && made.current !== name) {
         await requireNewPassword(password, name);
         await refuseSimilarName(name);
-        await ask('create_user', user);
+        await rpc('create_user', user);
       }
       made.current = name;
       await withProof((proof) => logInHere(user, proof, null));
@@ -108,10 +108,10 @@ function EnterForm({ isNew }: { isNew: boolean }) {
 }
 
 async function refuseSimilarName(name: string): Promise<void> {
-  const found = await ask('find_user', { user_id: name }).catch(() => null); // older releases lack this method
+  const found = await rpc('find_user', { user_id: name }).catch(() => null); // older releases lack this method
   if (!found?.similar || found.user_id !== null) return;
   const message = `There is already an account "${found.similar}"`;
-  throw new AnswerError({
+  throw new RequestError({
     code: 'USER_EXISTS',
     message,
     suggestion: 'If it is yours, log in. If not, choose another name.',

@@ -16,7 +16,7 @@ interface ChooserProps {
   readonly children: (folder: Folder) => ComponentChildren;
 }
 
-export function Chooser({ start, onFile, children }: ChooserProps) {
+export function PathChooser({ start, onFile, children }: ChooserProps) {
   const [folder, setFolder] = useState<Folder | null>(null);
   const [typed, setTyped] = useState(start);
   const browse = (path: string) =>

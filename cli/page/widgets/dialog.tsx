@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.tsx';
-import { dialogs, forgetErrors, Notices } from './notices.tsx';
+import { dialogs, clearErrorNotices, Notices } from './notices.tsx';
 import { useSubmit } from './submit.ts';
 
 interface DialogProps {
@@ -28,7 +28,7 @@ export function useModal() {
       // Closes the dialog first: while it is open, nothing outside it can take the focus.
       element.close();
       dialogs.value = dialogs.value.filter((other) => other !== id);
-      forgetErrors(id);
+      clearErrorNotices(id);
       const isThere = before !== null && before !== document.body && before.isConnected;
       (isThere ? before : document.querySelector('main'))?.focus();
     };

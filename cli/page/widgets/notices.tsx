@@ -2,7 +2,7 @@
 // is closed.
 import { signal } from '@preact/signals';
 import { asSentence } from '../../../codec/text/sentence.ts';
-import { AnswerError } from '../api/server.ts';
+import { RequestError } from '../api/server.ts';
 import { Icon } from './icons.tsx';
 
 interface Notice {
@@ -24,33 +24,33 @@ const notices = signal<readonly Notice[]>([]);
  */
 export const dialogs = signal<readonly string[]>([]);
 
-export function tell(text: string): void {
+export function showNotice(text: string): void {
   const shown = add({ text, advice: null, isError: false, dialog: null });
   setTimeout(() => remove(shown), SHOWN_MS);
 }
 
-export function tellFailed(text: string): void {
+export function showErrorNotice(text: string): void {
   add({ text, advice: null, isError: true, dialog: null });
 }
 
 /** Runs a button's action, and shows its error. @returns whether it succeeded. */
 export async function attempt(work: () => Promise<unknown>, done?: string): Promise<boolean> {
   const dialog = dialogs.value.at(-1) ?? null;
-  if (dialog !== null) forgetErrors(dialog);
+  if (dialog !== null) clearErrorNotices(dialog);
   try {
     await work();
-    if (done !== undefined) tell(done);
+    if (done !== undefined) showNotice(done);
     return true;
   } catch (error) {
-    if (error instanceof AnswerError && error.code === 'STOPPED') return false;
-    const [text, advice] = error instanceof AnswerError ? [error.message, error.advice] : [String(error), null];
+    if (error instanceof RequestError && error.code === 'STOPPED') return false;
+    const [text, advice] = error instanceof RequestError ? [error.message, error.advice] : [String(error), null];
     add({ text, advice, isError: true, dialog });
     return false;
   }
 }
 
 /** Removes a dialog's error notices. @param dialog null: those of the page. */
-export function forgetErrors(dialog: string | null): void {
+export function clearErrorNotices(dialog: string | null): void {
   notices.value = notices.value.filter((notice) => !notice.isError || notice.dialog !== dialog);
 }
 

@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
-import { AnswerError, ask, UNREACHABLE } from '../api/server.ts';
+import { UNREACHABLE, RequestError, rpc } from '../api/server.ts';
 import { DialogButton, FormDialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';
 import type { Id } from '../../../codec/ids.ts';
@@ -41,28 +41,28 @@ export function PasswordField({ text, value, onInput, isNew = false }: PasswordP
 
 /**
  * Returns why `password` is too weak for a new password, or null.
- * @throws AnswerError if the list of common passwords cannot be loaded.
+ * @throws RequestError if the list of common passwords cannot be loaded.
  */
-export async function weaknessOf(password: string, userId: Id | null): Promise<AnswerError | null> {
+export async function weaknessOf(password: string, userId: Id | null): Promise<RequestError | null> {
   const weakness = await checkNewPassword(password, userId, async () => {
     const response = await fetch(`/${COMMON_PASSWORDS_FILE}`).catch(() => null);
-    if (!response?.ok) throw new AnswerError(UNREACHABLE);
+    if (!response?.ok) throw new RequestError(UNREACHABLE);
     return response.text();
   });
-  return weakness && new AnswerError(weakness.toWire());
+  return weakness && new RequestError(weakness.toWire());
 }
 
-/** Checks that a new password is strong enough. @throws AnswerError */
+/** Checks that a new password is strong enough. @throws RequestError */
 export async function requireNewPassword(password: string, userId: Id | null): Promise<void> {
   const weakness = await weaknessOf(password, userId);
   if (weakness) throw weakness;
 }
 
 /** Rethrows the error of a failed login, with a hint about capital letters if the name or the password was wrong. */
-export function hintAtCapitals(error: unknown): never {
-  if (!(error instanceof AnswerError) || error.code !== 'BAD_CREDENTIALS') throw error;
+export function rethrowWithCaseHint(error: unknown): never {
+  if (!(error instanceof RequestError) || error.code !== 'BAD_CREDENTIALS') throw error;
   const suggestion = 'Capital letters count in both the user name and the password.';
-  throw new AnswerError({ code: error.code, message: error.message, suggestion });
+  throw new RequestError({ code: error.code, message: error.message, suggestion });
 }
 
 /** The advice below a login form. Nothing sends e-mail, so only a person can reset a password. */
@@ -71,14 +71,14 @@ export function ForgottenPassword() {
 }
 
 /** A wrapper around the request that changes a password. */
-export type Around = (work: () => Promise<unknown>) => Promise<unknown>;
+export type RequestWrapper = (work: () => Promise<unknown>) => Promise<unknown>;
 
-export function ChangePassword({ userId, around = (work) => work() }: { userId: Id | null; around?: Around }) {
+export function ChangePassword({ userId, around = (work) => work() }: { userId: Id | null; around?: RequestWrapper }) {
   const [before, setBefore] = useState('');
   const [after, setAfter] = useState('');
   const change = async (close: () => void) => {
     const done = 'Your password has been changed. Your computers stay logged in.';
-    const send = () => ask('change_password', { old_password: before, new_password: after });
+    const send = () => rpc('change_password', { old_password: before, new_password: after });
     const checkAndSend = async () => {
       await requireNewPassword(after, userId);
       return around(send);

@@ -2,7 +2,7 @@
 // factor.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { AnswerError, STOPPED } from '../api/server.ts';
+import { STOPPED, RequestError } from '../api/server.ts';
 import type { Id } from '../../../codec/ids.ts';
 
 /**
@@ -20,7 +20,7 @@ export interface Proof {
 interface SecondProof {
   /** The input to place in the form. null until a code is required. */
   readonly field: ComponentChildren;
-  /** Runs a login with the typed code. @throws AnswerError STOPPED when the field shows the refusal. */
+  /** Runs a login with the typed code. @throws RequestError STOPPED when the field shows the refusal. */
   readonly withProof: <T>(logIn: (proof: Proof) => Promise<T>) => Promise<T>;
 }
 
@@ -29,7 +29,7 @@ interface SecondProof {
  * @param userId the typed user name. A change resets the field, because another account may need no code.
  */
 export function useSecondProof(userId: Id): SecondProof {
-  const [demand, setDemand] = useState<{ error: AnswerError; isRefusal: boolean } | null>(null);
+  const [demand, setDemand] = useState<{ error: RequestError; isRefusal: boolean } | null>(null);
   const [typed, setTyped] = useState('');
   const input = useRef<HTMLInputElement>(null);
   const id = useId();
@@ -44,10 +44,10 @@ export function useSecondProof(userId: Id): SecondProof {
     try {
       return await logIn(text === '' ? {} : text.length >= LOGIN_CODE_LENGTH_MIN ? { loginCode: text } : { otp: text });
     } catch (error) {
-      if (!(error instanceof AnswerError) || error.code !== 'SECOND_FACTOR_NEEDED') throw error;
+      if (!(error instanceof RequestError) || error.code !== 'SECOND_FACTOR_NEEDED') throw error;
       setDemand({ error, isRefusal: text !== '' });
       setTyped('');
-      throw new AnswerError(STOPPED);
+      throw new RequestError(STOPPED);
     }
   };
   if (demand === null) return { field: null, withProof };

@@ -1,6 +1,6 @@
 // Shows an invitation, a link or an app password, as text to copy and as a QR code.
 import { useRef } from 'preact/hooks';
-import { tell } from './notices.tsx';
+import { showNotice } from './notices.tsx';
 import { QrCode } from './qr-code.tsx';
 
 const ROWS = { code: 4, address: 4, link: 3, password: 2 } as const;
@@ -12,7 +12,7 @@ export function ShownSecret({ what, label, text }: { what: keyof typeof ROWS; la
   const copy = async () => {
     field.current!.select();
     await navigator.clipboard?.writeText(text);
-    tell(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is selected. Press Ctrl-C to copy it.`);
+    showNotice(navigator.clipboard ? `The ${what} is copied.` : `The ${what} is selected. Press Ctrl-C to copy it.`);
   };
   return (
     <>

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 
 const STEP = 100;
 
-export function Some<T>({ rows, children }: { rows: readonly T[]; children: (row: T) => ComponentChildren }) {
+export function CardList<T>({ rows, children }: { rows: readonly T[]; children: (row: T) => ComponentChildren }) {
   const [count, setCount] = useState(STEP);
   return (
     <>

@@ -7,14 +7,14 @@ export function useSubmit(work: () => Promise<unknown>): {
 } {
   const [isBusy, setIsBusy] = useState(false);
   // A ref as well as state, because a second click may come before the form is rendered again.
-  const turn = useRef(false);
+  const isPending = useRef(false);
   const submit = async (event: Event) => {
     event.preventDefault();
-    if (turn.current) return;
-    turn.current = true;
+    if (isPending.current) return;
+    isPending.current = true;
     setIsBusy(true);
     await work().finally(() => {
-      turn.current = false;
+      isPending.current = false;
       setIsBusy(false);
     });
   };

@@ -2,7 +2,7 @@
 import { isAbsolute } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { resolveTypedPath } from '../../../codec/system/base/typed-path.ts';
-import type { Variables } from './variables.ts';
+import type { ResticVariables } from './variables.ts';
 
 interface Backend {
   /** The syntax of the address after the scheme's colon. */
@@ -39,7 +39,7 @@ const NAMES_A_FILE = /(_FILE|_CREDENTIALS|CERT|^RCLONE_CONFIG)$/;
  * Validates and normalises a repository's address. A directory becomes an absolute path.
  * @throws MtError INVALID_ARGUMENT
  */
-export function readAddress(typed: string): string {
+export function parseRepositoryAddress(typed: string): string {
   const text = typed.trim().replace(/^local:/, '');
   if (/\/\/[^/@]*:[^@]*@/.test(text)) {
     throw new MtError(
@@ -60,7 +60,7 @@ export function readAddress(typed: string): string {
 }
 
 /** Checks that the variables include the credentials that the backend needs. @throws MtError INVALID_ARGUMENT */
-export function requireCredentials(variables: Variables): Variables {
+export function requireCredentials(variables: ResticVariables): ResticVariables {
   const address = variables.RESTIC_REPOSITORY!;
   const lacking = backendOf(address)?.needs?.filter((name) => !variables[name]) ?? [];
   if (lacking.length === 0) return variables;
@@ -75,7 +75,7 @@ export function requireCredentials(variables: Variables): Variables {
  * Finds a remote storage's credential that is set although the address is a local directory, as after `mt offsite start
  * our-bucket`.
  */
-export function unusedKeysOf(variables: Variables): { name: string; example: string } | null {
+export function unusedKeysOf(variables: ResticVariables): { name: string; example: string } | null {
   if (!isAbsolute(variables.RESTIC_REPOSITORY!)) return null;
   for (const { prefix, example } of Object.values(BACKENDS)) {
     const name = Object.keys(variables).find((one) => prefix?.test(one));
@@ -85,7 +85,7 @@ export function unusedKeysOf(variables: Variables): { name: string; example: str
 }
 
 /** Lists the credentials that a restore needs besides the recovery file. */
-export function outsideCredentials(variables: Variables): string[] {
+export function outsideCredentials(variables: ResticVariables): string[] {
   const scheme = schemeOf(variables.RESTIC_REPOSITORY!);
   const names = Object.keys(variables);
   const hasRemote = names.some((name) => /^RCLONE_CONFIG(_\w+_TYPE)?$/.test(name));

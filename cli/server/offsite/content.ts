@@ -24,7 +24,7 @@ export interface Member extends TreeEntry {
  * @throws MtError INTERRUPTED
  * @throws NodeJS.ErrnoException
  */
-export async function isFileOf(entry: InventoryEntry, path: string, signal: AbortSignal): Promise<boolean> {
+export async function fileMatchesEntry(entry: InventoryEntry, path: string, signal: AbortSignal): Promise<boolean> {
   const stat = lstatSync(path);
   return stat.isFile() && stat.size === entry.size && (await hasHash(entry, chunksOf(path, stat.size), signal));
 }
@@ -32,7 +32,7 @@ export async function isFileOf(entry: InventoryEntry, path: string, signal: Abor
 /**
  * Verifies a directory against a bundle's entry.
  * @returns the bundle's members, parents first; null if the directory is not that bundle.
- * @throws as `isFileOf`
+ * @throws as `fileMatchesEntry`
  */
 export async function membersOfBundle(
   entry: InventoryEntry,

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { storedSchema } from '../../../codec/tracker/store-api.ts';
+import { groupStoreStatusSchema } from '../../../codec/tracker/store-api.ts';
 import type { Restic } from './restic.ts';
 import * as v from 'valibot';
 
 export const BACKUP_FILE = 'server.backup';
 const DOCUMENT_FILE = 'copy.json';
 const DOCUMENT_SIZE_MAX = 64 * 2 ** 20;
-export const ARCHIVES = '.mt-kept';
+export const ARCHIVES_DIRECTORY = '.mt-kept';
 export const MARKER_PREFIX = '.folder-';
 const HOST_PREFIX = 'mt-server-';
 const SHORT_ID_LENGTH = 8;
@@ -50,7 +50,7 @@ const documentSchema = v.object({
       missing: countSchema,
       lost: countSchema,
       reason: v.nullable(v.picklist(['no_folder', 'not_here', 'changing'])),
-      stored: v.optional(storedSchema),
+      stored: v.optional(groupStoreStatusSchema),
       /** The folder of the member's daemon on the server. The counts above are those of the more complete folder. */
       folder: v.nullable(folderSchema),
       store_folder: v.optional(folderSchema),
@@ -110,7 +110,7 @@ export async function readCatalog(restic: Restic): Promise<Catalog> {
     if (/^(\[[{\]]|null$)/.test(line)) listed = orNull(() => JSON.parse(line)) ?? (line === 'null' ? null : undefined);
   };
   await restic.run(['snapshots', '--json', '--no-lock'], { onLine });
-  const own = (understood(snapshotsSchema, listed) ?? [])
+  const own = (parseResticOutput(snapshotsSchema, listed) ?? [])
     .filter(({ hostname }) => hostname.startsWith(HOST_PREFIX))
     .map(({ id, hostname, tags }) => ({ id, series: hostname.slice(HOST_PREFIX.length), tags }));
   return {
@@ -123,17 +123,17 @@ export async function readCatalog(restic: Restic): Promise<Catalog> {
 }
 
 /** Makes a restic snapshot of one folder. @throws MtError */
-export function storeFolder(
+export function snapshotFolder(
   restic: Restic,
   series: string,
   folder: { group_id: string; path: string },
 ): Promise<Snapshot> {
-  const words = ['.', `--exclude=${ARCHIVES}/*/.staging-*`, '--tag=mt-folder', `--tag=group=${folder.group_id}`];
+  const words = ['.', `--exclude=${ARCHIVES_DIRECTORY}/*/.staging-*`, '--tag=mt-folder', `--tag=group=${folder.group_id}`];
   return backUp(restic, series, words, { cwd: folder.path, mayBePartial: true });
 }
 
 /** Commits a copy by writing its final snapshot. @param directory contains BACKUP_FILE. @throws MtError */
-export async function storeCopy(
+export async function commitCopy(
   restic: Restic,
   { series, key, sequence }: Pick<Copy, 'series' | 'key' | 'sequence'>,
   directory: string,
@@ -194,7 +194,7 @@ async function backUp(
     id = orNull(() => JSON.parse(line).snapshot_id) ?? id;
   };
   await restic.run(['backup', ...words, '--json', `--host=${HOST_PREFIX}${series}`], { ...call, onLine });
-  return { id: understood(snapshotIdSchema, id), series };
+  return { id: parseResticOutput(snapshotIdSchema, id), series };
 }
 
 function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
@@ -206,7 +206,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
     return {
       group_id: group_id!,
       number: Number(number),
-      snapshot: understood(snapshotIdSchema, snapshot),
+      snapshot: parseResticOutput(snapshotIdSchema, snapshot),
       complete: complete === 'true',
       lost: Number(lost) || 0,
       ...(owner === 'store' && { isStore: true as const }),
@@ -226,7 +226,7 @@ function copyOf({ id, series }: Snapshot, tags: readonly string[]): Copy {
   };
 }
 
-function understood<S extends v.GenericSchema>(schema: S, answer: unknown): v.InferOutput<S> {
+function parseResticOutput<S extends v.GenericSchema>(schema: S, answer: unknown): v.InferOutput<S> {
   const { success, output } = v.safeParse(schema, answer);
   if (success) return output;
   throw new MtError('NEEDS_ATTENTION', "restic's answer has an unknown form", 'Install restic 0.14 or later.');

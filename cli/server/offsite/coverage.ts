@@ -7,8 +7,8 @@ import { TREE_BYTES_MIN } from '../../../codec/limits.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import type { MissingFile } from '../offsite-state.ts';
-import { isFileOf } from './content.ts';
-import { ARCHIVES } from './copies.ts';
+import { fileMatchesEntry } from './content.ts';
+import { ARCHIVES_DIRECTORY } from './copies.ts';
 import { type Inventory, needsContent } from './inventory.ts';
 import type { Restic } from './restic.ts';
 
@@ -77,7 +77,7 @@ export async function measureCoverage(
   };
   for (const entry of inventory.entriesOf(source.group_id)) {
     if (!needsContent(entry)) continue;
-    const archived = `${ARCHIVES}/${source.group_id}/${entry.hash}`;
+    const archived = `${ARCHIVES_DIRECTORY}/${source.group_id}/${entry.hash}`;
     const node = find(entry, entry.path);
     if ((node && (await isSameVersion(entry, node, source, signal))) || find(entry, `${archived}-`, `${archived}.`)) {
       coverage.files++;
@@ -115,7 +115,7 @@ async function isSameVersion(entry: InventoryEntry, node: Node, source: Source, 
   if (entry.kind === 'bundle') return wasHeld(entry, source);
   if (wasHeld(entry, source) && (node.ctime < source.scannedAtMs || isSameTime(node.mtime, entry.mtime))) return true;
   const path = join(source.path, node.spelling ?? node.path);
-  const isSame = await isFileOf(entry, path, signal).catch(() => false);
+  const isSame = await fileMatchesEntry(entry, path, signal).catch(() => false);
   return (
     isSame &&
     isSameTime(

@@ -7,7 +7,7 @@ import { formatTime } from '../../render/units.ts';
 import { hasDocument, readDocument } from '../files.ts';
 import type { FullStatus, ServerWarning } from '../status.ts';
 import { readRecord } from './record.ts';
-import { isOverdue, OVERDUE, offsiteStatus } from './status.ts';
+import { isOverdue, OVERDUE_MESSAGE, offsiteStatus } from './status.ts';
 
 const LISTED_MAX = 20;
 const FAILURES: Partial<Record<ErrorCode, string>> = {
@@ -42,7 +42,7 @@ export function offsiteHealth(): Pick<FullStatus, 'offsite' | 'warnings'> {
     (error || (state === 'failed' && !damaged)) && `The last off-site copy has failed${why ? `: ${why}` : ''}.`,
     last_at !== last_complete_at &&
       `The last off-site copy ${lacking.length > 0 ? `lacks files of ${lacking.slice(0, LISTED_MAX).join(', ')}` : 'has no files'}.`,
-    isOverdue(status) && !isFirstUnderWay && `The off-site copies are late. ${OVERDUE}`,
+    isOverdue(status) && !isFirstUnderWay && `The off-site copies are late. ${OVERDUE_MESSAGE}`,
     problem && 'The off-site copies need attention.',
   ].find(Boolean);
   if (!finding) return { offsite, warnings: [] };

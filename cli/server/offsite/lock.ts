@@ -10,7 +10,7 @@ import { isLockHeld, waitForLock } from '../../../codec/system/files/process-loc
 const LOCK_FILE = 'lock.sqlite';
 const SCRATCH_PREFIX = 'scratch-';
 
-export interface Caller {
+export interface OffsiteContext {
   readonly signal: AbortSignal;
   /** Reports progress to the user. */
   note(sentence: string): void;
@@ -23,7 +23,7 @@ export interface Caller {
  */
 export async function withLock<T>(
   directory: string,
-  { signal, note }: Caller,
+  { signal, note }: OffsiteContext,
   work: (scratch: string) => Promise<T>,
 ): Promise<T> {
   const clean = (): void => {

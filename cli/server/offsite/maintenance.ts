@@ -3,11 +3,11 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { plural } from '../../render/units.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
-import { sentenceOf } from '../status.ts';
+import { errorSentenceOf } from '../status.ts';
 import { type Catalog, type Copy, chooseCopy, fetchDocument, readCatalog, shortId } from './copies.ts';
 import { Inventory } from './inventory.ts';
-import { type Caller, withLock } from './lock.ts';
-import { offsiteDir, ownSeries, readRecord, requireSettings, resticOf, timesOf, updateRecord } from './record.ts';
+import { type OffsiteContext, withLock } from './lock.ts';
+import { offsiteDir, ownSeries, readRecord, requireSettings, resticOf, copyTimesOf, updateRecord } from './record.ts';
 import type { Restic } from './restic.ts';
 import { copiesBefore, expiredCopies, unusedSnapshots } from './retention.ts';
 
@@ -23,11 +23,11 @@ const IDS_PER_CALL = 400;
  * @param catalog with the new copy first.
  * @throws MtError
  */
-export async function maintain(
+export async function maintainRepository(
   restic: Restic,
   settings: OffsiteSettings,
   catalog: Catalog,
-  { note }: Caller,
+  { note }: OffsiteContext,
 ): Promise<void> {
   const { maintained_at, damage } = readRecord(settings);
   if (damage) return;
@@ -50,7 +50,7 @@ export async function maintain(
  * @throws MtError INTEGRITY
  */
 export function checkOffsite(
-  caller: Caller,
+  caller: OffsiteContext,
   wantsAll: boolean,
 ): Promise<{ copy_id: string; checked_at: number; all: boolean }> {
   const settings = requireSettings();
@@ -60,7 +60,7 @@ export function checkOffsite(
     let copy_id = '';
     await readBack(restic, settings, all, async () => {
       const catalog = await readCatalog(restic);
-      updateRecord(settings, timesOf(catalog.copies));
+      updateRecord(settings, copyTimesOf(catalog.copies));
       const copy = chooseCopy(catalog);
       copy_id = shortId(copy);
       const lost = copy.folders.find(({ snapshot }) => !catalog.folders.some(({ id }) => id.startsWith(snapshot)));
@@ -76,7 +76,7 @@ export function checkOffsite(
   });
 }
 
-export interface Forgetting {
+export interface ForgetPlan {
   readonly dropped: readonly Copy[];
   readonly remaining: readonly Copy[];
 }
@@ -88,13 +88,13 @@ export interface Forgetting {
  * @throws MtError
  */
 export async function forgetBefore(
-  caller: Caller,
+  caller: OffsiteContext,
   beforeMs: number,
-  confirm: ((plan: Forgetting) => Promise<void>) | null,
-): Promise<Forgetting> {
+  confirm: ((plan: ForgetPlan) => Promise<void>) | null,
+): Promise<ForgetPlan> {
   const settings = requireSettings();
   const restic = resticOf(settings, caller.signal);
-  const planOf = ({ copies }: Catalog, agreed = copies): Forgetting => {
+  const planOf = ({ copies }: Catalog, agreed = copies): ForgetPlan => {
     const dropped = copiesBefore(copies, ownSeries(), beforeMs).filter(({ id }) => agreed.some((one) => one.id === id));
     return { dropped, remaining: copies.filter((copy) => !dropped.includes(copy)) };
   };
@@ -123,7 +123,7 @@ async function drop(
       await restic.run(['forget', ...snapshots.slice(at, at + IDS_PER_CALL).map(({ id }) => id)]);
     // restic 0.18 reports success although the storage has refused every deletion.
     const { copies, folders } = await readCatalog(restic);
-    updateRecord(settings, timesOf(copies));
+    updateRecord(settings, copyTimesOf(copies));
     const staying = snapshots.filter((one) => [...copies, ...folders].some(({ id }) => id.startsWith(one.id)));
     if (staying.length === 0) continue;
     throw new MtError(
@@ -148,7 +148,7 @@ async function readBack(
     ]);
     await checkMore();
   } catch (error) {
-    if (isMtError(error, 'INTEGRITY')) updateRecord(settings, { damage: sentenceOf(error) });
+    if (isMtError(error, 'INTEGRITY')) updateRecord(settings, { damage: errorSentenceOf(error) });
     throw error;
   }
   updateRecord(settings, { checks: checks + 1, checked_at: Date.now(), damage: null });

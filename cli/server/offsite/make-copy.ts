@@ -6,33 +6,22 @@ import type { FolderRoot } from '../../../codec/control/folder-api.ts';
 import type { InventoryGroup } from '../../../codec/control/inventory.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { type Ask, folderRoots, unlessTooOld } from '../../client/folders.ts';
+import { folderRoots, unlessTooOld, type DaemonRpc } from '../../client/folders.ts';
 import { formatDuration } from '../../render/units.ts';
 import { writeServerBackup } from '../backup.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
-import {
-  ARCHIVES,
-  BACKUP_FILE,
-  type Catalog,
-  type CopiedFolder,
-  type CopiedGroup,
-  MARKER_PREFIX,
-  type Snapshot,
-  shortId,
-  storeCopy,
-  storeFolder,
-} from './copies.ts';
+import { BACKUP_FILE, type Catalog, type CopiedFolder, type CopiedGroup, MARKER_PREFIX, type Snapshot, shortId, ARCHIVES_DIRECTORY, commitCopy, snapshotFolder } from './copies.ts';
 import { measureCoverage } from './coverage.ts';
 import { contentsWithin, Inventory, needsContent } from './inventory.ts';
-import type { Caller } from './lock.ts';
 import type { Restic } from './restic.ts';
 import { StoreFolders } from './store-folders.ts';
+import type { OffsiteContext } from './lock.ts';
 
 /** The first pass, and two more if files changed during it. */
 const PASSES_MAX = 3;
 
-export interface RunRequest extends Caller {
-  readonly ask: Ask;
+export interface RunRequest extends OffsiteContext {
+  readonly rpc: DaemonRpc;
   /** How long a folder may take to catch up with its group. */
   readonly waitMsMax: number;
 }
@@ -53,7 +42,7 @@ interface Folder extends FolderRoot {
   reached?: { revision: number; atMs: number } | null;
 }
 
-interface Made {
+interface CopyResult {
   /** The repository's catalog, with the new copy first. */
   readonly catalog: Catalog;
   readonly groups: readonly CopiedGroup[];
@@ -61,9 +50,9 @@ interface Made {
 }
 
 /** Makes a copy, and repeats it if files changed meanwhile. @throws MtError */
-export async function makeCopy(job: Job): Promise<Made> {
-  const { ask, signal, scratch, catalog, settings, series } = job;
-  const daemon = { ...(await ask('status', {})), folders: await folderRoots(ask) };
+export async function makeCopy(job: Job): Promise<CopyResult> {
+  const { rpc, signal, scratch, catalog, settings, series } = job;
+  const daemon = { ...(await rpc('status', {})), folders: await folderRoots(rpc) };
   const folders: Folder[] = daemon.folders
     .filter(({ mode }) => mode !== 'send')
     .map((root) => ({ ...root, isStore: false }));
@@ -92,7 +81,7 @@ export async function makeCopy(job: Job): Promise<Made> {
         ...(ofStore?.folder && { store_folder: ofStore.folder }),
       });
     }
-    if (pass < PASSES_MAX && (groups.some(({ reason }) => reason === 'changing') || store.isAnyNew(inventory.groups))) {
+    if (pass < PASSES_MAX && (groups.some(({ reason }) => reason === 'changing') || store.hasNewGroup(inventory.groups))) {
       job.note('Files changed during the copy, so it is repeated.');
       continue;
     }
@@ -102,7 +91,7 @@ export async function makeCopy(job: Job): Promise<Made> {
     const document = { format, at, complete, keep: settings.keep, limit: settings.limit, groups } as const;
     const key = shortId({ id: daemon.cluster_keys?.[0] ?? series });
     const sequence = (catalog.copies[0]?.sequence ?? 0) + 1;
-    const copy = await storeCopy(job.restic, { series, key, sequence }, scratch, document);
+    const copy = await commitCopy(job.restic, { series, key, sequence }, scratch, document);
     const problems = folders
       .filter((folder) => !hasMarker(folder))
       .map(({ group_id, path }) => `The folder ${path} is missing. Mount its disk, or see: mt sync ${group_id}`);
@@ -132,11 +121,11 @@ function betterOf(a: CopiedGroup | undefined, b: CopiedGroup | undefined): Copie
 }
 
 /** Waits for a folder to catch up with its group, unless an earlier wait has failed. */
-async function catchUp({ ask, waitMsMax }: Job, folder: Folder): Promise<void> {
+async function catchUp({ rpc, waitMsMax }: Job, folder: Folder): Promise<void> {
   if (folder.reached === null) return;
   const atMs = Date.now();
   const params = { group_id: folder.group_id, user_id: null, everyone: false, timeout_ms: waitMsMax };
-  const wait = (more: { leave_open?: true }) => ask('wait_for_folder', { ...params, ...more }, { unbounded: true });
+  const wait = (more: { leave_open?: true }) => rpc('wait_for_folder', { ...params, ...more }, { unbounded: true });
   const answer = await unlessTooOld(wait({ leave_open: true }))
     .then((waited) => waited ?? wait({}))
     .catch(nullOn());
@@ -156,7 +145,7 @@ async function copyGroup(
   const isHere = !folder.isMissing && hasMarker(folder);
   if (isHere) {
     job.note(`Copying ${group_id}.`);
-    stored.push(await storeFolder(job.restic, job.series, folder));
+    stored.push(await snapshotFolder(job.restic, job.series, folder));
   }
   const snapshot = isHere ? stored.at(-1)!.id : lastSnapshotOf(job, group, folder.isStore);
   if (snapshot === undefined) return uncopied(inventory, group, 'not_here');
@@ -165,7 +154,7 @@ async function copyGroup(
   const hasChanged = isHere && (skipped > 0 || (folder.reached?.revision ?? group.revision) < group.revision);
   const listed = folder.isStore
     ? null
-    : await job.ask('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
+    : await job.rpc('ignore', { group_id, add: [], remove: [], local: true }).catch(nullOn());
   const local_rules = listed?.rules.flatMap((rule) => (rule.source === 'local' ? rule.pattern : [])) ?? [];
   const ignored = folder.isStore ? undefined : await ignoredInGroup(job, inventory, group_id);
   const isAllLost = counts.lost > 0 && counts.files === 0;
@@ -207,7 +196,7 @@ function lastSnapshotOf({ catalog, series }: Job, { number }: InventoryGroup, is
 
 /** Reports whether the folder has its marker. A disk that is not mounted leaves an empty directory. */
 function hasMarker({ group_id, path }: FolderRoot): boolean {
-  return (orNull(() => readdirSync(join(path, ARCHIVES, group_id))) ?? []).some((name) =>
+  return (orNull(() => readdirSync(join(path, ARCHIVES_DIRECTORY, group_id))) ?? []).some((name) =>
     name.startsWith(MARKER_PREFIX),
   );
 }

@@ -10,8 +10,8 @@ import { isOutOfSpace } from '../../../codec/system/base/errno.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { STORED_TAG } from '../../../codec/system/files/top-folder.ts';
-import { isFileOf, membersOfBundle } from './content.ts';
-import { ARCHIVES, MARKER_PREFIX } from './copies.ts';
+import { membersOfBundle, fileMatchesEntry } from './content.ts';
+import { MARKER_PREFIX, ARCHIVES_DIRECTORY } from './copies.ts';
 import { contentsWithin, type Inventory, needsContent } from './inventory.ts';
 
 const ARCHIVED_NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
@@ -37,18 +37,18 @@ interface Rebuild {
  */
 export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; set_aside: number }> {
   const { inventory, group_id, root, unpublished } = job;
-  const archive = join(root, ARCHIVES, group_id);
+  const archive = join(root, ARCHIVES_DIRECTORY, group_id);
   mkdirSync(root, { recursive: true });
   makePrivateDirectory(archive);
   const set_aside = exists(unpublished) ? await sortDirectory(job, unpublished, '') : 0;
   if (set_aside === 0) rmSync(unpublished, { recursive: true, force: true });
   const archived = new Map(readdirSync(archive).map((name) => [ARCHIVED_NAME.exec(name)?.[1], name]));
-  const links: InventoryEntry[] = [];
+  const symlinks: InventoryEntry[] = [];
   let missing = 0;
   for (const entry of inventory.entriesOf(group_id)) {
     const target = join(root, entry.path);
     if (entry.path.split('/').some((name) => isRefusedName(name))) missing += Number(needsContent(entry));
-    else if (entry.kind === 'link') links.push(entry);
+    else if (entry.kind === 'link') symlinks.push(entry);
     else if (entry.kind === 'directory') await attempt(() => mkdirSync(target, { recursive: true }));
     else if (!exists(target)) {
       // The file was replaced or deleted between the backup and the snapshot, so it comes from the archive.
@@ -65,7 +65,7 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
     archived.set(hash, name);
   }
   // Symlinks are created last, so that nothing is written through them.
-  for (const { path, target } of links) await attempt(() => symlinkSync(target, join(root, path)));
+  for (const { path, target } of symlinks) await attempt(() => symlinkSync(target, join(root, path)));
   return { missing, set_aside };
 }
 
@@ -76,7 +76,7 @@ export async function rebuildFolder(job: Rebuild): Promise<{ missing: number; se
  */
 async function sortDirectory(job: Rebuild, directory: string, prefix: string): Promise<number> {
   const { inventory, group_id } = job;
-  const isArchive = prefix === `${ARCHIVES}/${group_id}/`;
+  const isArchive = prefix === `${ARCHIVES_DIRECTORY}/${group_id}/`;
   let staying = 0;
   orNull(() => chmodSync(directory, lstatSync(directory).mode | 0o700));
   for (const child of readdirSync(directory, { withFileTypes: true })) {
@@ -87,7 +87,7 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
     const entry = hash ? inventory.withHash(group_id, hash) : inventory.at(group_id, path);
     const isMadeAnew =
       (isArchive && child.name.startsWith(MARKER_PREFIX)) ||
-      path === `${ARCHIVES}/.gitignore` ||
+      path === `${ARCHIVES_DIRECTORY}/.gitignore` ||
       path === STORED_TAG ||
       (entry?.kind === 'link' && orNull(() => readlinkSync(source).normalize()) === entry.target.normalize());
     if (isMadeAnew) rmSync(source, { recursive: true });
@@ -102,7 +102,7 @@ async function sortDirectory(job: Rebuild, directory: string, prefix: string): P
 }
 
 async function moveFile({ signal }: Rebuild, entry: InventoryEntry, source: string, target: string): Promise<boolean> {
-  if (exists(target) || !(await isFileOf(entry, source, signal))) return false;
+  if (exists(target) || !(await fileMatchesEntry(entry, source, signal))) return false;
   install(entry, source, target);
   return true;
 }

@@ -1,7 +1,7 @@
 // The server's settings and record of its off-site copies, and the repository that they name.
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
-import { readDocument, readIntact, serverDir, writeDocument } from '../files.ts';
+import { readDocument, readIntactDocument, serverDir, writeDocument } from '../files.ts';
 import type { OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
 import type { Copy } from './copies.ts';
 import { Restic } from './restic.ts';
@@ -32,7 +32,7 @@ export function offsiteDir(): string {
 
 /** Returns this server's backup series. @throws MtError DAEMON_UNREACHABLE */
 export function ownSeries(): string {
-  const last = readIntact('last-start');
+  const last = readIntactDocument('last-start');
   if (last) return last.id;
   const advice =
     'Run this on the computer that runs mt server. Elsewhere, list and restore work with the recovery file.';
@@ -45,7 +45,7 @@ export function ownSeries(): string {
  */
 export function requireSettings(): OffsiteSettings {
   ownSeries();
-  const settings = readIntact('offsite');
+  const settings = readIntactDocument('offsite');
   if (settings) return settings;
   throw new MtError('PATH_NOT_FOUND', 'This server has no off-site repository', `Give it one: ${HOW_TO_START}`);
 }
@@ -68,7 +68,7 @@ export function updateRecord(settings: OffsiteSettings, change: Partial<OffsiteR
  * Returns the times of this server's last, last complete and oldest copies.
  * @param copies all that the repository has, newest first.
  */
-export function timesOf(copies: readonly Copy[]): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
+export function copyTimesOf(copies: readonly Copy[]): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
   const series = ownSeries();
   const own = copies.filter((copy) => copy.series === series);
   return {

@@ -1,9 +1,9 @@
 // Turns restic's messages into errors. Its exit codes do not help: 0.14 exits with 1 for everything. It also suggests a
 // missing repository when the storage is unreachable, so only the storage's own "not found" means that there is none.
 import { type ErrorCode, MtError } from '../../../codec/errors.ts';
-import type { Variables } from './variables.ts';
+import type { ResticVariables } from './variables.ts';
 
-export const FULL =
+export const DISK_FULL_PATTERN =
   /no space left|not enough space|quota|insufficient storage|\(507\)|storage.?full|cap.exceeded|minimum free (disk|drive)/i;
 const LOCKED = /repository is already locked/;
 const SECRET_NAME = /KEY|SECRET|PASS|TOKEN|SAS|PROXY/;
@@ -22,7 +22,7 @@ const UNREACHABLE: Kind = [
 /** The known failures. The first that matches applies. `@` stands for the address. */
 const KINDS: readonly Kind[] = [
   [
-    FULL,
+    DISK_FULL_PATTERN,
     'DISK_FULL',
     "The repository @ or this computer's disk is full",
     'Earlier copies stay. Add room, or delete old copies: mt offsite forget --before 7d',
@@ -72,19 +72,19 @@ const OTHER: Kind = [/^Fatal/, 'NEEDS_ATTENTION', 'restic has failed on @', 'Cor
  * @param stderrLines the last lines of stderr.
  * @param isSilent restic was stopped because it made no progress.
  */
-export function resticError(said: readonly string[], variables: Variables, isSilent = false): MtError {
+export function resticError(stderrLines: readonly string[], variables: ResticVariables, isSilent = false): MtError {
   const address = variables.RESTIC_REPOSITORY!;
   const lineWith = (pattern: RegExp): string | undefined =>
-    said.findLast((line) => pattern.test(line.replaceAll(address, '')));
+    stderrLines.findLast((line) => pattern.test(line.replaceAll(address, '')));
   const [pattern, code, message, advice] = KINDS.find(([one]) => lineWith(one)) ?? (isSilent ? UNREACHABLE : OTHER);
-  const detail = withoutSecrets(lineWith(pattern) ?? said.at(-1) ?? '', variables)
+  const detail = withoutSecrets(lineWith(pattern) ?? stderrLines.at(-1) ?? '', variables)
     .replace(/^(Fatal: )+|^.*returned error, retrying after \S+ /, '')
     .slice(0, DETAIL_LENGTH_MAX);
   const Class = pattern === LOCKED ? RepositoryLocked : MtError;
   return new Class(code, `${message.replace('@', () => address)}${detail && ` (restic: ${detail})`}`, advice);
 }
 
-function withoutSecrets(text: string, variables: Variables): string {
+function withoutSecrets(text: string, variables: ResticVariables): string {
   return Object.entries(variables)
     .flatMap(([name, value]) => (SECRET_NAME.test(name) ? [value, encodeURIComponent(value)] : []))
     .sort((a, b) => b.length - a.length)

@@ -5,9 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { findToolIn, pathDirectories } from '../../../codec/system/base/tools.ts';
 import { forEachLine } from './lines.ts';
-import { FULL, RepositoryLocked, resticError } from './restic-errors.ts';
+import { DISK_FULL_PATTERN, RepositoryLocked, resticError } from './restic-errors.ts';
 import { messagesIn } from './restic-messages.ts';
-import type { Variables } from './variables.ts';
+import type { ResticVariables } from './variables.ts';
 
 /**
  * The environment variables that restic inherits. They include no credential, so each copy proves that the recovery
@@ -15,7 +15,7 @@ import type { Variables } from './variables.ts';
  */
 const INHERITED =
   /^(HOME|USER|LOGNAME|TMPDIR|TE?MP|SYSTEMROOT|PROGRAMDATA|USERPROFILE|\w*APPDATA|XDG_CONFIG_HOME|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|(HTTPS?|NO)_PROXY)$/i;
-const ANSWER_MS_MAX = 30_000;
+const RESPONSE_MS_MAX = 30_000;
 /**
  * The consecutive failed probes after which restic is stopped. An outage of a minute or two must not abort a long
  * transfer.
@@ -30,20 +30,20 @@ const STALL_MS_MAX = 6 * 3_600_000;
 const OPEN_RETRIES_MAX = 3;
 /** The time that restic gets to remove its lock. */
 const STOP_MS_MAX = 5_000;
-const SAID_LINES_MAX = 40;
+const STDERR_LINES_MAX = 40;
 /** restic's exit code for a snapshot that lacks files that vanished or could not be read. */
 const EXIT_PARTIAL = 3;
 const PROBE = ['cat', 'config', '--no-lock'];
 
 interface ResticOptions {
-  readonly variables: Variables;
+  readonly variables: ResticVariables;
   readonly signal: AbortSignal;
   readonly cacheDir?: string;
   /** Directories to search before the PATH, which is short under a service manager. */
   readonly toolDirs?: readonly string[] | undefined;
   /** The bandwidth limit in bytes a second, in each direction. */
   readonly limit?: number;
-  readonly answerMsMax?: number;
+  readonly responseMsMax?: number;
 }
 
 interface Call {
@@ -63,7 +63,7 @@ export class Restic {
   readonly #directories: readonly string[];
   readonly #program: string;
   readonly #options: ResticOptions;
-  #hasAnswered = false;
+  #hasResponded = false;
 
   /** @throws MtError NEEDS_ATTENTION if restic is not installed. */
   constructor(options: ResticOptions) {
@@ -110,7 +110,7 @@ export class Restic {
       windowsHide: true,
     });
     const ended = new AbortController();
-    const said: string[] = [];
+    const stderrLines: string[] = [];
     let lastLine = '';
     let openRetries = 0;
     let isSilent = false;
@@ -129,7 +129,7 @@ export class Restic {
     };
     if (signal.aborted) stop();
     signal.addEventListener('abort', stop);
-    child.on('error', ({ message }) => said.push(message));
+    child.on('error', ({ message }) => stderrLines.push(message));
     this.#untilStalled(words, () => withoutClock(lastLine), ended.signal).then(giveUp, () => {});
     const output = forEachLine(child.stdout, (line) => {
       lastLine = line;
@@ -138,9 +138,9 @@ export class Restic {
     output.catch(stop);
     const errors = forEachLine(child.stderr, (line) => {
       if (child.killed) return;
-      said.push(...messagesIn(line, words[0]!));
-      said.splice(0, said.length - SAID_LINES_MAX);
-      if (line.startsWith('Save(') && FULL.test(line.slice(line.lastIndexOf('/')))) stop();
+      stderrLines.push(...messagesIn(line, words[0]!));
+      stderrLines.splice(0, stderrLines.length - STDERR_LINES_MAX);
+      if (line.startsWith('Save(') && DISK_FULL_PATTERN.test(line.slice(line.lastIndexOf('/')))) stop();
       if (/^\w+\(<config\/.*retrying/.test(line) && ++openRetries >= OPEN_RETRIES_MAX) giveUp();
     });
     const reading = Promise.allSettled([output, errors]);
@@ -151,16 +151,16 @@ export class Restic {
     if (signal.aborted) throw new MtError('INTERRUPTED', 'Interrupted');
     if (read.status === 'rejected' && read.reason?.code !== 'ERR_STREAM_PREMATURE_CLOSE') throw read.reason;
     if (child.exitCode !== 0 || child.killed) {
-      if (child.signalCode && !child.killed) said.push(`killed by ${child.signalCode}`);
-      const error = resticError(said, variables, isSilent);
+      if (child.signalCode && !child.killed) stderrLines.push(`killed by ${child.signalCode}`);
+      const error = resticError(stderrLines, variables, isSilent);
       const hasSkippedFiles =
         child.exitCode === EXIT_PARTIAL ||
-        (said.some((line) => /^Fatal: There were \d+ errors/.test(line)) &&
-          !said.some((line) => line.startsWith('Load(')) &&
+        (stderrLines.some((line) => /^Fatal: There were \d+ errors/.test(line)) &&
+          !stderrLines.some((line) => line.startsWith('Load(')) &&
           isMtError(error, 'PERMISSION', 'NEEDS_ATTENTION'));
       if (!call.mayBePartial || !hasSkippedFiles || child.killed) throw error;
     }
-    this.#hasAnswered = true;
+    this.#hasResponded = true;
   }
 
   /**
@@ -168,24 +168,24 @@ export class Restic {
    * restic probes whether the storage still responds.
    */
   async #untilStalled(words: readonly string[], progress: () => string, signal: AbortSignal): Promise<void> {
-    const { answerMsMax = ANSWER_MS_MAX } = this.#options;
+    const { responseMsMax = RESPONSE_MS_MAX } = this.#options;
     for (let [seen, silentMs, failureCount] = ['', 0, 0]; ; ) {
-      await sleep(answerMsMax, null, { signal });
+      await sleep(responseMsMax, null, { signal });
       if (words === PROBE) return;
-      silentMs += answerMsMax;
+      silentMs += responseMsMax;
       if (progress() !== seen) {
         [seen, silentMs, failureCount] = [progress(), 0, 0];
         continue;
       }
       const failure = await this.probe(signal).catch((error: unknown) => error);
       failureCount = isMtError(failure, 'TIMEOUT') ? failureCount + 1 : 0;
-      if (failureCount >= (this.#hasAnswered ? FAILED_PROBES_MAX : 1)) return;
+      if (failureCount >= (this.#hasResponded ? FAILED_PROBES_MAX : 1)) return;
       if (silentMs >= STALL_MS_MAX && words[0] !== 'restore') return;
     }
   }
 }
 
-function environmentOf(variables: Variables): NodeJS.ProcessEnv {
+function environmentOf(variables: ResticVariables): NodeJS.ProcessEnv {
   const { RESTIC_REPOSITORY: address, RESTIC_REST_USERNAME: user, RESTIC_REST_PASSWORD: password = '' } = variables;
   // Before 0.16.1, restic takes a REST server's password only from the address.
   const login = user ? `${encodeURIComponent(user)}:${encodeURIComponent(password)}@` : '';

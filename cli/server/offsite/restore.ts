@@ -12,10 +12,10 @@ import { replaceFileSync, syncWholeDisk } from '../../../codec/system/files/dura
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
-import { requireTopPlace, tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import { requireTopFolderLocation, tagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
 import { wrap } from '../../render/text.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
-import { type DaemonFacts, requireNoServerData, restoreServer } from '../backup.ts';
+import { type RunningDaemonInfo, requireNoServerData, restoreServer } from '../backup.ts';
 import { hasDocument } from '../files.ts';
 import {
   BACKUP_FILE,
@@ -30,7 +30,7 @@ import {
   shortId,
 } from './copies.ts';
 import { Inventory } from './inventory.ts';
-import { type Caller, withLock } from './lock.ts';
+import { type OffsiteContext, withLock } from './lock.ts';
 import { rebuildFolder } from './rebuild-folder.ts';
 import { Restic } from './restic.ts';
 import { KEEP_DAYS } from './start.ts';
@@ -43,13 +43,13 @@ import { readRecoveryFile } from './variables.ts';
 const PROGRESS = '.mt-restoring';
 const UNPUBLISHED = '.unpublished';
 
-interface RestoreRequest extends Caller {
+interface RestoreRequest extends OffsiteContext {
   readonly recoveryFile: string;
   readonly directory: string;
   readonly copyId: string | undefined;
   readonly isFilesOnly: boolean;
   /** A daemon that already runs on this computer. */
-  readonly daemon: DaemonFacts | null;
+  readonly daemon: RunningDaemonInfo | null;
   warn(sentence: string): void;
 }
 
@@ -60,7 +60,7 @@ interface Job extends RestoreRequest {
 }
 
 /** The destination of one folder of a copy. */
-interface Place {
+interface FolderDestination {
   readonly folder: CopiedFolder;
   readonly isStore: boolean;
   readonly root: string;
@@ -77,7 +77,7 @@ interface RestoredGroup {
   readonly set_aside_in: string | null;
 }
 
-export interface Restored {
+export interface OffsiteRestoreResult {
   readonly copy_id: string;
   readonly at: number;
   readonly missing: number;
@@ -87,7 +87,7 @@ export interface Restored {
 }
 
 /** Restores a copy into a directory, or resumes an interrupted restore there. @throws MtError */
-export async function restoreOffsite(request: RestoreRequest): Promise<Restored> {
+export async function restoreOffsite(request: RestoreRequest): Promise<OffsiteRestoreResult> {
   const { directory, signal, isFilesOnly } = request;
   const progress = join(directory, PROGRESS);
   const variables = readRecoveryFile(request.recoveryFile);
@@ -117,9 +117,9 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
     const restic = new Restic({ variables, signal, cacheDir: join(progress, 'cache') });
     const job = { ...request, restic, scratch, document: await fetchDocument(restic, copy, scratch) };
     if (!isFilesOnly && allPlaces(job).some(({ isStore }) => isStore))
-      requireTopPlace(directory, [], homeDir(process.env));
+      requireTopFolderLocation(directory, [], homeDir(process.env));
     unmarkDeletedGroups(job);
-    requireRoom(job);
+    requireFreeSpace(job);
     using inventory = new Inventory(scratch);
     await inventory.load(signal);
     replaceFileSync(join(progress, 'copy'), copy.id, { isDurable: true });
@@ -142,7 +142,7 @@ export async function restoreOffsite(request: RestoreRequest): Promise<Restored>
   return restored;
 }
 
-export function restoredText({ copy_id, at, groups, steps }: Restored, columns: number): string {
+export function restoredText({ copy_id, at, groups, steps }: OffsiteRestoreResult, columns: number): string {
   const linesOf = ({ group_id, path, missing, set_aside, set_aside_in }: RestoredGroup): string[] => [
     `${group_id} ${path ? `is in ${path}` : 'has no folder in this copy'}.`,
     ...(missing > 0
@@ -179,7 +179,7 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
   return { ...first, missing: Math.min(...restored.map((one) => one.missing)) };
 }
 
-async function restoreFolder(job: Job, inventory: Inventory, group_id: string, place: Place): Promise<RestoredGroup> {
+async function restoreFolder(job: Job, inventory: Inventory, group_id: string, place: FolderDestination): Promise<RestoredGroup> {
   const { folder, root, unpublished, fetched } = place;
   if (!existsSync(fetched)) {
     job.note(`Fetching ${group_id} (${formatSize(folder.bytes)}).`);
@@ -230,10 +230,10 @@ export function directoryNameOf(
  * Returns the destinations of a group's folders, the member's first. If there are two, the store's has a suffix that no
  * group's name can have.
  */
-function placesOf({ directory, document }: Job, group: CopiedGroup): Place[] {
+function placesOf({ directory, document }: Job, group: CopiedGroup): FolderDestination[] {
   const withFolders = document.groups.filter(({ folder, store_folder }) => folder || store_folder);
   const root = join(directory, directoryNameOf(group, withFolders));
-  const placeOf = (folder: CopiedFolder, isStore: boolean, path: string): Place => ({
+  const placeOf = (folder: CopiedFolder, isStore: boolean, path: string): FolderDestination => ({
     folder,
     isStore,
     root: path,
@@ -247,7 +247,7 @@ function placesOf({ directory, document }: Job, group: CopiedGroup): Place[] {
   ];
 }
 
-function allPlaces(job: Job): Place[] {
+function allPlaces(job: Job): FolderDestination[] {
   return job.document.groups.flatMap((group) => placesOf(job, group));
 }
 
@@ -264,7 +264,7 @@ function unmarkDeletedGroups(job: Job): void {
  * Checks that the remaining snapshots fit on the disk. It first deletes the remains of an interrupted fetch, which
  * restic 0.14 cannot resume.
  */
-function requireRoom(job: Job): void {
+function requireFreeSpace(job: Job): void {
   const due = allPlaces(job).filter(({ fetched }) => !existsSync(fetched));
   for (const { unpublished } of due) rmSync(unpublished, { recursive: true, force: true });
   const needed = due.reduce((sum, { folder }) => sum + folder.bytes + (folder.ignored?.bytes ?? 0), 0);

@@ -3,10 +3,10 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { readDocument, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
-import { sentenceOf } from '../status.ts';
+import { errorSentenceOf } from '../status.ts';
 import { readCatalog } from './copies.ts';
 import { explainDiskError, withLock } from './lock.ts';
-import { maintain } from './maintenance.ts';
+import { maintainRepository } from './maintenance.ts';
 import { makeCopy, type RunRequest } from './make-copy.ts';
 import {
   HOW_TO_START,
@@ -15,7 +15,7 @@ import {
   readRecord,
   requireSettings,
   resticOf,
-  timesOf,
+  copyTimesOf,
   updateRecord,
 } from './record.ts';
 import { type OffsiteStatus, statusOf } from './status.ts';
@@ -54,8 +54,8 @@ async function recordedRun(request: RunRequest, settings: OffsiteSettings, scrat
     changed.signal.onabort = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
   });
   untilChanged.catch(() => {});
-  const ask: RunRequest['ask'] = (method, params, options) =>
-    Promise.race([request.ask(method, params, options), untilChanged]);
+  const rpc: RunRequest['rpc'] = (method, params, options) =>
+    Promise.race([request.rpc(method, params, options), untilChanged]);
   updateRecord(settings, {
     started_at,
     tried_at: Date.now(),
@@ -63,7 +63,7 @@ async function recordedRun(request: RunRequest, settings: OffsiteSettings, scrat
     attempts: readRecord(settings).attempts + 1,
   });
   try {
-    const problems = await copyAndMaintain({ ...request, ask, signal }, settings, scratch);
+    const problems = await copyAndMaintain({ ...request, rpc, signal }, settings, scratch);
     updateRecord(settings, { tried_at: Date.now(), is_running: false, problems });
   } catch (thrown) {
     const error = signal.aborted
@@ -78,19 +78,19 @@ async function recordedRun(request: RunRequest, settings: OffsiteSettings, scrat
 async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, scratch: string): Promise<string[]> {
   const restic = resticOf(settings, request.signal);
   const catalog = await readCatalog(restic);
-  updateRecord(settings, timesOf(catalog.copies));
+  updateRecord(settings, copyTimesOf(catalog.copies));
   const made = await makeCopy({ ...request, restic, settings, series: ownSeries(), catalog, scratch });
   const { at, complete } = made.catalog.copies[0]!;
   const groups = made.groups.map(
     ({ number: _number, folder: _folder, store_folder: _ofStore, ...coverage }) => coverage,
   );
   const problems = [...made.problems];
-  updateRecord(settings, { ...timesOf(made.catalog.copies), attempts: 0, error: null, groups, problems });
+  updateRecord(settings, { ...copyTimesOf(made.catalog.copies), attempts: 0, error: null, groups, problems });
   // With --backup, that time describes the backup directory.
   if (readDocument('options')?.backup === undefined) writeDocument('last-backup', { at });
-  await maintain(restic, settings, made.catalog, request).catch((error: unknown) => {
+  await maintainRepository(restic, settings, made.catalog, request).catch((error: unknown) => {
     if (!isMtError(error)) throw error;
-    if (!readRecord(settings).damage) problems.push(`Older copies were not checked or deleted. ${sentenceOf(error)}`);
+    if (!readRecord(settings).damage) problems.push(`Older copies were not checked or deleted. ${errorSentenceOf(error)}`);
   });
   const failure =
     complete && settings.ping && !readRecord(settings).damage && (await ping(settings.ping, request.signal));

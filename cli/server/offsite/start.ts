@@ -10,11 +10,11 @@ import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateFile } from '../../../codec/system/files/private.ts';
-import { readDocument, readIntact, removeDocument, writeDocument } from '../files.ts';
+import { readDocument, removeDocument, writeDocument, readIntactDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { requireCredentials, unusedKeysOf } from './address.ts';
 import { findToolDirs, Restic } from './restic.ts';
-import { readEnvFile, readRecoveryFile, recoveryText, type Variables } from './variables.ts';
+import { readEnvFile, readRecoveryFile, recoveryText, type ResticVariables } from './variables.ts';
 
 export const KEEP_DAYS = 30;
 const PASSWORD_BYTES = 24;
@@ -39,7 +39,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   for (const [what, path] of Object.entries(places))
     if (path !== null && isAbsolute(path) && !orNull(() => statSync(path).isFIFO()))
       requireOutsideFolders(path, roots, what);
-  const stored = readIntact('offsite');
+  const stored = readIntactDocument('offsite');
   const same = stored?.variables.RESTIC_REPOSITORY === address ? stored : null;
   const adopted = existsSync(recoveryFile) ? readRecoveryFile(recoveryFile) : null;
   if (adopted && adopted.RESTIC_REPOSITORY !== address) {
@@ -91,7 +91,7 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   return { settings, created };
 }
 
-function writeRecoveryFile(path: string, variables: Variables): void {
+function writeRecoveryFile(path: string, variables: ResticVariables): void {
   try {
     replaceFileSync(orNull(() => realpathSync(path)) ?? path, recoveryText(variables), { isDurable: true });
   } catch (cause) {

@@ -2,11 +2,11 @@
 // the storage.
 import { orNull } from '../../../codec/or-null.ts';
 import { DAY_MS } from '../../../codec/time.ts';
-import { facts } from '../../render/table.ts';
+import { keyValueTable } from '../../render/table.ts';
 import { formatSize, formatTime, plural } from '../../render/units.ts';
-import { readIntact } from '../files.ts';
+import { readIntactDocument } from '../files.ts';
 import type { GroupCoverage, OffsiteRecord, OffsiteSettings } from '../offsite-state.ts';
-import { sentenceOf } from '../status.ts';
+import { errorSentenceOf } from '../status.ts';
 import { unusedKeysOf } from './address.ts';
 import { isLocked } from './lock.ts';
 import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
@@ -15,7 +15,7 @@ import { HOW_TO_START, offsiteDir, readRecord } from './record.ts';
 const COMPLETE_AGE_MS_MAX = 2 * DAY_MS;
 /** The most gaps that `problem` names. Each group also has a line of its own. */
 const GAPS_REPORTED_MAX = 3;
-export const OVERDUE = 'There is no complete copy of the last 48 hours.';
+export const OVERDUE_MESSAGE = 'There is no complete copy of the last 48 hours.';
 
 export interface OffsiteStatus
   extends Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at' | 'checked_at' | 'groups'> {
@@ -26,7 +26,7 @@ export interface OffsiteStatus
 }
 
 export function offsiteStatus(): OffsiteStatus {
-  const settings = readIntact('offsite');
+  const settings = readIntactDocument('offsite');
   const isHeld = (): boolean => settings !== null && orNull(() => isLocked(offsiteDir())) === true;
   // A run may begin or end while the record is read.
   const wasHeld = isHeld();
@@ -37,7 +37,7 @@ export function offsiteStatus(): OffsiteStatus {
 export function statusOf(settings: OffsiteSettings | null, record: OffsiteRecord, isHeld: boolean): OffsiteStatus {
   const { last_at, last_complete_at, oldest_at, checked_at, groups, is_running, damage, error } = record;
   const wasKilled = is_running && !isHeld && record.attempts > 0;
-  const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && sentenceOf(error);
+  const failure = wasKilled ? 'The last run was killed before it had made a copy.' : error && errorSentenceOf(error);
   const all = groups.filter(({ reason }) => reason !== 'no_folder').flatMap(gapsOf);
   const gaps =
     all.length > GAPS_REPORTED_MAX ? [...all.slice(0, GAPS_REPORTED_MAX), 'Further groups lack files too.'] : all;
@@ -76,8 +76,8 @@ export function statusText(status: OffsiteStatus): string {
   const { state, repository, groups } = status;
   if (repository === null) return `This server makes no off-site copies. To begin: ${HOW_TO_START}`;
   const time = (atMs: number | null): string => (atMs === null ? 'none yet' : formatTime(atMs));
-  const problem = [isOverdue(status) && OVERDUE, status.problem].filter(Boolean).join(' ');
-  return facts([
+  const problem = [isOverdue(status) && OVERDUE_MESSAGE, status.problem].filter(Boolean).join(' ');
+  return keyValueTable([
     ['state', state],
     ['repository', repository],
     ['last copy', time(status.last_at)],

@@ -8,9 +8,9 @@ import { orNull } from '../../../codec/or-null.ts';
 import { type StoredTag, storedTagOf } from '../../../codec/system/files/top-folder.ts';
 import { storedOptions } from '../files.ts';
 import { storeDirectoryOf, storeSocketOf } from '../store.ts';
-import { asking } from '../store-warnings.ts';
+import { withDaemonRpc } from '../store-warnings.ts';
 
-const ANSWER_MS_MAX = 30_000;
+const RESPONSE_MS_MAX = 30_000;
 
 /** The revision that a folder has reached by a scan that began at `atMs`; null if it did not catch up. */
 type Reached = { readonly revision: number; readonly atMs: number } | null;
@@ -22,7 +22,7 @@ export class StoreFolders {
   readonly #job: { readonly signal: AbortSignal; readonly waitMsMax: number };
   /** How far each group that the store has listed has caught up, by group id. */
   readonly #reached = new Map<string, Reached>();
-  #isAnswering = false;
+  #isResponding = false;
   #tagged: (StoredTag & { readonly path: string })[] = [];
 
   constructor(job: { readonly signal: AbortSignal; readonly waitMsMax: number }) {
@@ -37,17 +37,17 @@ export class StoreFolders {
     const { directory } = this;
     if (directory === null) return;
     const { signal, waitMsMax } = this.#job;
-    const answer = await asking(
+    const answer = await withDaemonRpc(
       storeSocketOf(this.#options),
       signal,
-      async (ask) => {
-        await ask('show_top_folder', { is_current: true });
-        const { groups, state } = await ask('show_store', {});
+      async (rpc) => {
+        await rpc('show_top_folder', { is_current: true });
+        const { groups, state } = await rpc('show_store', {});
         const reach = async ({ group_id }: { group_id: string }): Promise<void> => {
           if (this.#reached.get(group_id) === null) return;
           const atMs = Date.now();
           const params = { group_id, user_id: null, everyone: false, timeout_ms: waitMsMax };
-          const waited = state === 'ok' && (await ask('wait_for_folder', params, { unbounded: true }).catch(nullOn()));
+          const waited = state === 'ok' && (await rpc('wait_for_folder', params, { unbounded: true }).catch(nullOn()));
           this.#reached.set(group_id, waited ? { revision: waited.revision, atMs } : null);
         };
         await Promise.all(groups.map(reach));
@@ -55,9 +55,9 @@ export class StoreFolders {
           ({ moving_from, folder }) => moving_from ?? folder?.path ?? [],
         );
       },
-      ANSWER_MS_MAX,
+      RESPONSE_MS_MAX,
     );
-    this.#isAnswering = answer !== null;
+    this.#isResponding = answer !== null;
     const inside = (orNull(() => readdirSync(directory)) ?? []).map((name) => join(directory, name));
     // The store's answer comes first: during a move, a group's files are still in its former directory.
     this.#tagged = [...(answer ?? []), ...inside].flatMap((path) => {
@@ -83,8 +83,8 @@ export class StoreFolders {
   }
 
   /** Reports whether the store has joined a group since `catchUp`. */
-  isAnyNew(groups: readonly InventoryGroup[]): boolean {
-    return this.#isAnswering && groups.some(({ group_id, has_seat }) => has_seat && !this.#reached.has(group_id));
+  hasNewGroup(groups: readonly InventoryGroup[]): boolean {
+    return this.#isResponding && groups.some(({ group_id, has_seat }) => has_seat && !this.#reached.has(group_id));
   }
 
   problemsOf(groups: readonly InventoryGroup[]): string[] {

@@ -3,9 +3,9 @@ import { readFileSync, statSync } from 'node:fs';
 import { MtError } from '../../../codec/errors.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { decodeText, LINE_BREAK } from '../../../codec/text/typed-text.ts';
-import { readAddress, requireCredentials } from './address.ts';
+import { parseRepositoryAddress, requireCredentials } from './address.ts';
 
-export type Variables = Readonly<Record<string, string>>;
+export type ResticVariables = Readonly<Record<string, string>>;
 
 const FILE_SIZE_MAX = 65_536;
 const OWN = ['RESTIC_REPOSITORY', 'RESTIC_PASSWORD'];
@@ -24,21 +24,21 @@ const MAIL_QUOTE = /^[>\s]+/;
 const QUOTED = /^(?:'((?:[^']|'\\'')*)'|"((?:[^"\\]|\\.)*)"|[‘’‚“”„](.*?)[‘’“”]);?(?:\s+#.*)?$/;
 
 /** Reads and validates a recovery file. @throws MtError INVALID_ARGUMENT */
-export function readRecoveryFile(path: string): Variables {
+export function readRecoveryFile(path: string): ResticVariables {
   const variables = readVariables(path);
   const lacking = OWN.find((name) => !variables[name]);
   if (lacking) {
     const advice = 'Name the file that mt offsite start wrote, with all its lines.';
     throw new MtError('INVALID_ARGUMENT', `${path} is not a recovery file: it has no ${lacking}`, advice);
   }
-  return requireCredentials({ ...variables, RESTIC_REPOSITORY: readAddress(variables.RESTIC_REPOSITORY!) });
+  return requireCredentials({ ...variables, RESTIC_REPOSITORY: parseRepositoryAddress(variables.RESTIC_REPOSITORY!) });
 }
 
 /**
  * Reads the file of `--env`, which must set neither the repository nor its password.
  * @throws MtError INVALID_ARGUMENT
  */
-export function readEnvFile(path: string): Variables {
+export function readEnvFile(path: string): ResticVariables {
   const variables = readVariables(path);
   const own = OWN.find((name) => name in variables);
   if (!own) return variables;
@@ -47,7 +47,7 @@ export function readEnvFile(path: string): Variables {
 }
 
 /** Returns the content of a recovery file. Its comments are short, so that a mail program does not wrap them. */
-export function recoveryText(variables: Variables): string {
+export function recoveryText(variables: ResticVariables): string {
   return [
     '# mini-torrent recovery file, format 1.',
     '# Keep it secret, and on no computer of the team.',
@@ -58,7 +58,7 @@ export function recoveryText(variables: Variables): string {
   ].join('\n');
 }
 
-function readVariables(path: string): Variables {
+function readVariables(path: string): ResticVariables {
   const variables: Record<string, string> = {};
   for (const [index, raw] of readText(path).split(LINE_BREAK).entries()) {
     const refuse = (what: string, advice: string): never => {

@@ -3,10 +3,10 @@
 // or the Raft snapshot that is already stored.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../persistence/raft-snapshot-forms.ts';
+import { IMAGE_CHUNK_BYTES, ImageWriter, pointerSnapshotAt } from '../../persistence/raft-snapshot-forms.ts';
 import { holdsState, type RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
-import type { Image } from '../../persistence/state-file.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { StateImage } from '../../persistence/state-file.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import { type RaftSnapshotSettings, SNAPSHOT_CHUNK_PAUSE_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
@@ -27,7 +27,7 @@ const IMAGE_BYTES_PER_ENTRY = 4_096;
 const RETRY_MS = 10_000;
 
 export class Checkpointer {
-  readonly #store: Store;
+  readonly #database: TrackerDatabase;
   readonly #driver: Driver;
   readonly #log: Logger;
   readonly #settings: RaftSnapshotSettings;
@@ -47,20 +47,20 @@ export class Checkpointer {
    * @param neededAfter the index after which followers still need the log.
    */
   constructor(
-    store: Store,
+    database: TrackerDatabase,
     driver: Driver,
     log: Logger,
     settings: RaftSnapshotSettings,
     retainEvents: number | null,
     neededAfter: () => number = () => Number.POSITIVE_INFINITY,
   ) {
-    this.#store = store;
+    this.#database = database;
     this.#driver = driver;
     this.#log = log;
     this.#settings = settings;
     this.#retainEvents = retainEvents;
     this.#neededAfter = neededAfter;
-    this.#bytesAtSnapshot = -store.log.bytesBetween(store.snapshots.newest().meta.index, driver.state.index);
+    this.#bytesAtSnapshot = -database.log.bytesBetween(database.snapshots.newest().meta.index, driver.state.index);
   }
 
   /** Saves the state or takes a Raft snapshot if one is due. Called at every tick. */
@@ -73,15 +73,15 @@ export class Checkpointer {
   }
 
   #dueWork(): (() => void) | null {
-    const { state, stateFile, isDiskFull: noRoom, appliedBytes } = this.#driver;
+    const { state, stateFile, isDiskFull: isDiskFull, appliedBytes } = this.#driver;
     const nowMs = performance.now();
-    if (noRoom || nowMs < this.#retryAtMs) return null;
+    if (isDiskFull || nowMs < this.#retryAtMs) return null;
     const savedIndex = stateFile.position?.meta.index ?? 0;
     const unsaved = state.index - savedIndex;
     // A busy tracker has applied more by the tick after a save, so it is never seen with nothing unsaved.
     if (unsaved === 0 || savedIndex !== this.#savedIndex) this.#cleanAtMs = nowMs;
     this.#savedIndex = savedIndex;
-    const entries = state.index - this.#store.snapshots.newest().meta.index;
+    const entries = state.index - this.#database.snapshots.newest().meta.index;
     const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
     const isCutDue = isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen;
     if (isCutDue && this.#mayCut()) return () => this.#takeSnapshot();
@@ -91,7 +91,7 @@ export class Checkpointer {
 
   /** Reports whether the followers allow compacting at least one entry, as every Raft snapshot does. */
   #mayCut(): boolean {
-    return this.#neededAfter() >= this.#store.log.firstIndex();
+    return this.#neededAfter() >= this.#database.log.firstIndex();
   }
 
   #takeSnapshot(): void {
@@ -102,25 +102,25 @@ export class Checkpointer {
     this.#logBytesMax = Math.min(Math.max(size / STATE_BYTES_PER_LOG_BYTE, LOG_BYTES_MIN), LOG_BYTES_MAX);
     const image = this.#isImageDue(size) ? driver.stateFile.freeze() : null;
     if (image) this.#storeImage(image).catch((error: unknown) => driver.fail(error));
-    else this.#unlessFull(() => this.#complete(markerAt(position!)));
+    else this.#unlessFull(() => this.#complete(pointerSnapshotAt(position!)));
   }
 
   #isImageDue(size: number): boolean {
     if (this.#retainEvents === null) return false;
-    const last = this.#store.snapshots.all().findLast(holdsState)?.meta.index ?? 0;
+    const last = this.#database.snapshots.all().findLast(holdsState)?.meta.index ?? 0;
     return this.#driver.state.index - last >= Math.max(this.#retainEvents, size / IMAGE_BYTES_PER_ENTRY);
   }
 
   /** Stores a state image as a Raft snapshot, in small steps so that the event loop stays free. */
-  async #storeImage(image: Image): Promise<void> {
-    const store = this.#store;
+  async #storeImage(image: StateImage): Promise<void> {
+    const database = this.#database;
     const { stateFile } = this.#driver;
-    const writer = new ImageWriter(store.snapshots, image);
+    const writer = new ImageWriter(database.snapshots, image);
     try {
       while (writer.size < image.size) {
         // The Raft snapshot's own row, written last, makes all of its chunks durable with it.
-        const add = () => store.transactionUnsynced(() => writer.add(image.read(writer.size, IMAGE_CHUNK_BYTES)));
-        if (!this.#unlessFull(add)) return void this.#unlessFull(() => store.snapshots.dropChunks(image.meta.index));
+        const add = () => database.transactionUnsynced(() => writer.add(image.read(writer.size, IMAGE_CHUNK_BYTES)));
+        if (!this.#unlessFull(add)) return void this.#unlessFull(() => database.snapshots.dropChunks(image.meta.index));
         await sleep(SNAPSHOT_CHUNK_PAUSE_MS);
         if (this.#isStopped || this.#driver.stateFile !== stateFile) return;
       }
@@ -132,7 +132,7 @@ export class Checkpointer {
 
   #complete(snapshot: RaftSnapshot): void {
     const kept = { entries: this.#settings.entriesKept, bytes: this.#logBytesMax };
-    this.#store.completeSnapshot(snapshot, kept, Math.max(this.#neededAfter(), this.#store.log.firstIndex()));
+    this.#database.completeSnapshot(snapshot, kept, Math.max(this.#neededAfter(), this.#database.log.firstIndex()));
     this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');
   }
 
@@ -145,7 +145,7 @@ export class Checkpointer {
       work();
       return true;
     } catch (error) {
-      if (!this.#store.isFull(error)) throw error;
+      if (!this.#database.isFull(error)) throw error;
       this.#retryAtMs = performance.now() + RETRY_MS;
       this.#log.warn('no room for a snapshot');
       return false;

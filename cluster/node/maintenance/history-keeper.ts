@@ -4,15 +4,15 @@
 import type { Logger } from 'pino';
 import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-channel.ts';
 import { toMtError } from '../../../codec/errors.ts';
-import type { Gap, Unattached } from '../../persistence/history.ts';
+import type { Gap, UnattachedRow } from '../../persistence/history.ts';
 import { isImage } from '../../persistence/raft-snapshot-forms.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 
 const CALL_MS = 5_000;
 /** The responses fetched in one round. */
-const ANSWERS_AT_ONCE = 20;
+const RESPONSES_AT_ONCE = 20;
 /** The rows that one round searches for missing manifests. */
 const SEARCHED_AT_ONCE = 5_000;
 const DELETED_AT_ONCE = 2_000;
@@ -21,7 +21,7 @@ const CHUNKS_DELETED_AT_ONCE = 64;
 const BACKOFF_POLLS = 30;
 
 export class HistoryKeeper {
-  readonly #store: Store;
+  readonly #database: TrackerDatabase;
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #retainEvents: number | null;
@@ -34,12 +34,12 @@ export class HistoryKeeper {
   #busy = false;
 
   /** @param retainEvents how many events to keep at least; null: all. */
-  constructor(store: Store, channels: Channels, log: Logger, retainEvents: number | null) {
-    this.#store = store;
+  constructor(database: TrackerDatabase, channels: Channels, log: Logger, retainEvents: number | null) {
+    this.#database = database;
     this.#channels = channels;
     this.#log = log;
     this.#retainEvents = retainEvents;
-    store.snapshots.keepOldest = retainEvents !== null;
+    database.snapshots.keepOldest = retainEvents !== null;
   }
 
   /** Restarts the search for missing history after a Raft snapshot has replaced the state. */
@@ -51,10 +51,10 @@ export class HistoryKeeper {
 
   async poll(): Promise<void> {
     try {
-      this.#store.snapshots.deleteOrphans(CHUNKS_DELETED_AT_ONCE);
+      this.#database.snapshots.deleteOrphans(CHUNKS_DELETED_AT_ONCE);
       if (this.#retainEvents !== null) this.#shorten(this.#retainEvents);
     } catch (error) {
-      if (!this.#store.isFull(error)) throw error; // otherwise the next round retries
+      if (!this.#database.isFull(error)) throw error; // otherwise the next round retries
     }
     if (this.#retainEvents !== null) return;
     if (this.#busy || this.#backoffPolls-- > 0) return;
@@ -70,8 +70,8 @@ export class HistoryKeeper {
   }
 
   async #fill(): Promise<void> {
-    for (let answers = 0; answers < ANSWERS_AT_ONCE; answers++) {
-      this.#gap ??= this.#store.history.gap();
+    for (let responses = 0; responses < RESPONSES_AT_ONCE; responses++) {
+      this.#gap ??= this.#database.history.gap();
       if (this.#gap === null) {
         if (this.#filled > 0)
           this.#log.info({ rows: this.#filled }, 'the history is complete again, and its hash chain right');
@@ -99,7 +99,7 @@ export class HistoryKeeper {
       if (rows.length === 0) continue;
       if (this.#gap !== gap) return true; // a Raft snapshot was installed meanwhile
       const from = gap.from + rows.length;
-      const fits = this.#store.history.fill(gap, rows);
+      const fits = this.#database.history.fill(gap, rows);
       this.#gap = fits && from <= gap.to ? { from, to: gap.to } : undefined;
       if (fits) {
         this.#filled += rows.length;
@@ -118,40 +118,40 @@ export class HistoryKeeper {
    * Fetches the manifests of backfilled history. It arrives without them, and needs them to rebuild a damaged state.
    */
   async #attach(): Promise<void> {
-    const { history, log } = this.#store;
+    const { history, log } = this.#database;
     const from = this.#attachedThrough;
     const to = Math.min(from + SEARCHED_AT_ONCE, log.firstIndex() - 1);
     if (to <= from) return;
     let missing = history.unattached(from, to);
-    let isAsked = false;
+    let hasResponse = false;
     for (const { rpc } of this.#channels.all) {
       // A tracker of an earlier release has no such call.
       const left = rpc && (await this.#fetchAttachments(rpc, missing).catch(() => null));
-      isAsked ||= left !== null;
+      hasResponse ||= left !== null;
       missing = left ?? missing;
     }
-    if (missing.length > 0 && !isAsked) this.#backoffPolls = BACKOFF_POLLS;
+    if (missing.length > 0 && !hasResponse) this.#backoffPolls = BACKOFF_POLLS;
     else if (this.#attachedThrough === from) this.#attachedThrough = to;
   }
 
   /** Fetches and stores these rows' manifests from one tracker. @returns the rows for which that tracker has none. */
-  async #fetchAttachments(rpc: ChannelConnection, rows: readonly Unattached[]): Promise<Unattached[]> {
-    const left: Unattached[] = [];
+  async #fetchAttachments(rpc: ChannelConnection, rows: readonly UnattachedRow[]): Promise<UnattachedRow[]> {
+    const left: UnattachedRow[] = [];
     for (let at = 0; at < rows.length; ) {
-      const asked = rows.slice(at, at + ATTACHMENTS_PER_CALL_MAX);
-      const indexes = asked.map(({ index }) => index);
+      const requested = rows.slice(at, at + ATTACHMENTS_PER_CALL_MAX);
+      const indexes = requested.map(({ index }) => index);
       const { attachments } = await rpc.call('get_attachments', { indexes }, { timeoutMs: CALL_MS });
-      const answered = asked.slice(0, Math.max(1, attachments.length));
-      this.#store.transactionUnsynced(() => {
-        left.push(...answered.filter((row, i) => !attachments[i] || !this.#store.history.attach(row, attachments[i])));
+      const covered = requested.slice(0, Math.max(1, attachments.length));
+      this.#database.transactionUnsynced(() => {
+        left.push(...covered.filter((row, i) => !attachments[i] || !this.#database.history.attach(row, attachments[i])));
       });
-      at += answered.length;
+      at += covered.length;
     }
     return left;
   }
 
   #shorten(retained: number): void {
-    const { snapshots, log, history, manifests } = this.#store;
+    const { snapshots, log, history, manifests } = this.#database;
     const anchor = snapshots.anchorFor(log.lastIndex() - retained);
     if (anchor === undefined || history.shorten(anchor.meta.index, DELETED_AT_ONCE) > 0) return;
     // An image has its own manifests. Entries that were appended before the upgrade was applied may have theirs in the old table.

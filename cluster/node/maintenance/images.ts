@@ -2,7 +2,7 @@
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';
-import type { Image } from '../../persistence/state-file.ts';
+import type { StateImage } from '../../persistence/state-file.ts';
 import type { SnapshotMeta } from '../../raft/types.ts';
 import { FROZEN_WAL_BYTES_MIN, FROZEN_WAL_PER_STATE_BYTE } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
@@ -12,7 +12,7 @@ const CHUNKS_IN_FLIGHT = 8;
 
 type Source = Pick<Driver, 'freezeState' | 'stateFile'>;
 
-export class Images {
+export class StateImages {
   readonly #driver: Source;
   readonly #walBytesMin: number;
 
@@ -23,14 +23,14 @@ export class Images {
   }
 
   /** Freezes the state file and returns its image, which the caller must release. @throws MtError OVERLOADED */
-  take(): Image {
+  take(): StateImage {
     const image = this.#driver.freezeState();
     if (image) return image;
     throw new MtError('OVERLOADED', 'a full disk, or a backup that is running, holds the state file up');
   }
 
   /** Reads one chunk of an image. @throws MtError OVERLOADED once the WAL has reached its bound. */
-  read(image: Image, offset: number): Buffer {
+  read(image: StateImage, offset: number): Buffer {
     const bytesMax = Math.max(this.#walBytesMin, FROZEN_WAL_PER_STATE_BYTE * image.size);
     if (this.#driver.stateFile.frozenWalSize <= bytesMax) return image.read(offset, IMAGE_CHUNK_BYTES);
     throw new MtError(
@@ -47,14 +47,14 @@ export function* windowsOf(size: number): Generator<number[]> {
 }
 
 /** Like `Promise.all`, but waits for every call, and throws the earliest call's error, which caused the others. */
-export async function inOrder<T>(calls: readonly Promise<T>[]): Promise<T[]> {
+export async function settleInOrder<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   return (await Promise.allSettled(calls)).map((result) => {
     if (result.status === 'rejected') throw result.reason;
     return result.value;
   });
 }
 
-export function headerOf({ meta, chain, size }: Image): CheckpointHeader {
+export function headerOf({ meta, chain, size }: StateImage): CheckpointHeader {
   return { meta: wireMeta(meta), chain, size };
 }
 

@@ -10,10 +10,10 @@ import { MtError } from '../../../codec/errors.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { isDamage } from '../../persistence/database.ts';
 import { incomingStatePath } from '../../persistence/load-state.ts';
-import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../../persistence/raft-snapshot-forms.ts';
+import { importSnapshot, pointerSnapshotAt, requireClosedWhole, requireSaved } from '../../persistence/raft-snapshot-forms.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { removeStateFile, StateFile } from '../../persistence/state-file.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';
@@ -41,7 +41,7 @@ interface Receiving {
 }
 
 export class RaftSnapshotReceiver {
-  readonly #store: Store;
+  readonly #database: TrackerDatabase;
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
@@ -51,15 +51,15 @@ export class RaftSnapshotReceiver {
   /** When the sender last made a call. A sender that dies leaves its transfer unfinished. */
   #usedAtMs = 0;
 
-  constructor(store: Store, channels: Channels, log: Logger, driver: Driver) {
-    this.#store = store;
+  constructor(database: TrackerDatabase, channels: Channels, log: Logger, driver: Driver) {
+    this.#database = database;
     this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
   }
 
   /** Whether a needed snapshot did not fit on the disk. The tracker stays behind until space is freed. */
-  get hasNoRoom(): boolean {
+  get isOutOfSpace(): boolean {
     return this.#driver.appliedIndex < this.#missedIndex;
   }
 
@@ -70,7 +70,7 @@ export class RaftSnapshotReceiver {
   beginCheckpoint(checkpoint: CheckpointHeader): Promise<void> {
     const receiving = this.#begin({ index: checkpoint.meta.index, received: 0, checkpoint });
     return this.#guarded(receiving, () => {
-      if (checkpoint.size > this.#store.bytesMax) throw new MtError('DISK_FULL', 'The state exceeds the quota');
+      if (checkpoint.size > this.#database.bytesMax) throw new MtError('DISK_FULL', 'The state exceeds the quota');
       receiving.fd = openSync(this.#pathOf(receiving), 'wx', 0o600);
     });
   }
@@ -108,22 +108,22 @@ export class RaftSnapshotReceiver {
         this.#requireCurrent(receiving);
         if (performance.now() > endMs) return null;
       }
-      return this.#finish(receiving, markerAt(checkpoint!));
+      return this.#finish(receiving, pointerSnapshotAt(checkpoint!));
     });
   }
 
-  beginReleased(header: RaftSnapshotHeader): void {
+  beginLegacy(header: RaftSnapshotHeader): void {
     this.#begin({ index: header.meta.index, received: 0, header });
   }
 
-  releasedChunk(index: number, position: number, data: Uint8Array): Promise<void> {
+  legacyChunk(index: number, position: number, data: Uint8Array): Promise<void> {
     const receiving = this.#require(index, position);
-    const { snapshots } = this.#store;
+    const { snapshots } = this.#database;
     receiving.received++;
     return this.#guarded(receiving, () => {
       // The stored snapshot may be the same one, whose chunks are already in place.
       if (index !== snapshots.newest().meta.index)
-        this.#store.transaction(() => snapshots.putChunk(index, position, data));
+        this.#database.transaction(() => snapshots.putChunk(index, position, data));
     });
   }
 
@@ -131,19 +131,19 @@ export class RaftSnapshotReceiver {
    * Converts a received snapshot of rules 1 to 3 into a state file.
    * @throws MtError INTEGRITY if it does not match its header, or a manifest is unavailable.
    */
-  endReleased(index: number, from: NodeId): Promise<ReceivedRaftSnapshot> {
+  endLegacy(index: number, from: NodeId): Promise<ReceivedRaftSnapshot> {
     const receiving = this.#require(index, this.#receiving?.header?.chunk_count ?? -1);
     const { meta, chain, chunk_count: chunkCount, size, hash } = receiving.header!;
     const snapshot = { meta, chain, chunkCount, size, hash };
     receiving.received = -2; // rejects any further call of the sender
     return this.#guarded(receiving, async () => {
-      for (const chunk of this.#store.snapshots.chunks(snapshot)) {
+      for (const chunk of this.#database.snapshots.chunks(snapshot)) {
         await this.#fetchManifests(manifestsIn(chunk), from);
         await nextTurn();
         this.#requireCurrent(receiving);
       }
       receiving.file = new StateFile(this.#pathOf(receiving), 'durable', true);
-      for (const _ of importSnapshot(this.#store, snapshot, receiving.file, sha256)) {
+      for (const _ of importSnapshot(this.#database, snapshot, receiving.file, sha256)) {
         await nextTurn();
         this.#requireCurrent(receiving);
       }
@@ -182,14 +182,14 @@ export class RaftSnapshotReceiver {
 
   #finish(receiving: Receiving, snapshot: RaftSnapshot): ReceivedRaftSnapshot {
     requireClosedWhole(receiving.file!);
-    syncDirectorySync(this.#store.dataDir);
+    syncDirectorySync(this.#database.dataDir);
     this.#receiving = null;
     this.#missedIndex = 0;
     return { snapshot, path: this.#pathOf(receiving) };
   }
 
   async #fetchManifests(hexes: readonly string[], from: NodeId): Promise<void> {
-    const { manifests } = this.#store;
+    const { manifests } = this.#database;
     const missing = [...new Set(hexes)].map((hex) => Buffer.from(hex, 'hex')).filter((hash) => !manifests.has(hash));
     while (missing.length > 0) {
       const hashes = missing.splice(0, MANIFESTS_AT_ONCE);
@@ -198,7 +198,7 @@ export class RaftSnapshotReceiver {
       const found = await Promise.all(
         hashes.map((hash) => rpc.call('get_manifest', { hash }, { timeoutMs: SNAPSHOT_CALL_MS })),
       );
-      this.#store.transactionUnsynced(() => {
+      this.#database.transactionUnsynced(() => {
         for (const [at, { manifest: bytes }] of found.entries()) {
           const hash = hashes[at]!;
           if (!bytes || !hash.equals(sha256(bytes))) throw new MtError('INTEGRITY', 'A manifest is not right');
@@ -220,8 +220,8 @@ export class RaftSnapshotReceiver {
       const isCurrent = this.#receiving === receiving;
       if (isCurrent) this.stop();
       if (isDamage(cause)) throw new MtError('INTEGRITY', `The snapshot is damaged: ${cause.message}`);
-      if (!this.#store.isFull(cause)) throw cause;
-      if (!this.hasNoRoom)
+      if (!this.#database.isFull(cause)) throw cause;
+      if (!this.isOutOfSpace)
         this.#log.warn('no room for the snapshot that the leader sends: make room, and it comes again');
       this.#missedIndex = receiving.index;
       throw new MtError('DISK_FULL', 'The disk of the receiving tracker is full', undefined, { cause });
@@ -229,7 +229,7 @@ export class RaftSnapshotReceiver {
   }
 
   #pathOf({ index }: Receiving): string {
-    return incomingStatePath(this.#store, index);
+    return incomingStatePath(this.#database, index);
   }
 
   #require(index: number, received: number): Receiving {

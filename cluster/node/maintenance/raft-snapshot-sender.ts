@@ -7,8 +7,8 @@ import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isDamage } from '../../persistence/database.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
-import type { Image } from '../../persistence/state-file.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { StateImage } from '../../persistence/state-file.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import type { InstallSnapshot } from '../../raft/messages.ts';
 import type { Index, NodeId } from '../../raft/types.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
@@ -16,7 +16,7 @@ import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';
 import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
-import { headerOf, type Images, inOrder, windowsOf, wireMeta } from './images.ts';
+import { headerOf, type StateImages, settleInOrder, windowsOf, wireMeta } from './images.ts';
 
 /** The backoff between attempts for one receiver. It doubles each time, since a disk may be full for days. */
 const PAUSE_MS_MIN = 1_000;
@@ -33,18 +33,18 @@ interface Tries {
 
 /** Sends Raft snapshots, with one stream per receiver. A new stream replaces the old. */
 export class RaftSnapshotSender {
-  readonly #store: Store;
+  readonly #database: TrackerDatabase;
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #driver: Driver;
-  readonly #images: Images;
+  readonly #images: StateImages;
   readonly #scrub: () => void;
   readonly #streams = new Map<NodeId, symbol>();
   readonly #tries = new Map<NodeId, Tries>();
 
   /** @param scrub called when a receiver finds damage, which may be this tracker's. */
-  constructor(store: Store, channels: Channels, log: Logger, driver: Driver, images: Images, scrub: () => void) {
-    this.#store = store;
+  constructor(database: TrackerDatabase, channels: Channels, log: Logger, driver: Driver, images: StateImages, scrub: () => void) {
+    this.#database = database;
     this.#channels = channels;
     this.#log = log;
     this.#driver = driver;
@@ -67,9 +67,9 @@ export class RaftSnapshotSender {
       if (!isCurrent()) return;
     }
     tries.count++;
-    const snapshot = this.#store.snapshots.newest();
+    const snapshot = this.#database.snapshots.newest();
     let { index } = snapshot.meta;
-    let image: Image | null = null;
+    let image: StateImage | null = null;
     try {
       const rpc = this.#channels.byNode(to)?.rpc;
       if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the receiver');
@@ -118,7 +118,7 @@ export class RaftSnapshotSender {
   }
 
   /** Resets the backoff of a member that has restarted or is reachable again. */
-  forget(receiver: NodeId): void {
+  resetBackoff(receiver: NodeId): void {
     this.#tries.delete(receiver);
   }
 
@@ -141,9 +141,9 @@ export class RaftSnapshotSender {
    * hash shows it here. Skips an older snapshot, which may have been removed.
    */
   #verify(snapshot: RaftSnapshot): void {
-    if (this.#store.snapshots.newest() !== snapshot) return;
+    if (this.#database.snapshots.newest() !== snapshot) return;
     try {
-      for (const _ of this.#store.snapshots.chunks(snapshot));
+      for (const _ of this.#database.snapshots.chunks(snapshot));
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#driver.fail(error);
@@ -162,7 +162,7 @@ export class RaftSnapshotSender {
     const { index } = meta;
     await rpc.call('snapshot_begin', header, { timeoutMs: SNAPSHOT_CALL_MS });
     let position = 0;
-    for (const data of this.#store.snapshots.chunks(snapshot)) {
+    for (const data of this.#database.snapshots.chunks(snapshot)) {
       if (!isCurrent()) return;
       await rpc.call('snapshot_chunk', { index, position, data }, { timeoutMs: SNAPSHOT_CALL_MS });
       position++;
@@ -174,7 +174,7 @@ export class RaftSnapshotSender {
    * Streams a state image, and releases it after the last byte, so that the WAL does not grow while the receiver
    * verifies.
    */
-  async #streamImage(rpc: ChannelConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
+  async #streamImage(rpc: ChannelConnection, image: StateImage, term: number, isCurrent: () => boolean): Promise<void> {
     const { index } = image.meta;
     const options = { timeoutMs: SNAPSHOT_CALL_MS };
     try {
@@ -182,7 +182,7 @@ export class RaftSnapshotSender {
       for (const offsets of windowsOf(image.size)) {
         if (!isCurrent()) return;
         const chunks = offsets.map((offset) => ({ index, offset, data: this.#images.read(image, offset) }));
-        await inOrder(chunks.map((chunk) => rpc.call('checkpoint_chunk', chunk, options)));
+        await settleInOrder(chunks.map((chunk) => rpc.call('checkpoint_chunk', chunk, options)));
       }
     } finally {
       image.release();

@@ -18,7 +18,7 @@ import type { Channels } from '../transport/channels.ts';
 const EVERY_ENTRIES = 16;
 /** The number of hashes kept. The leader queries a hash that is a second old. */
 const KEPT = 4_096;
-const ASK_MS = 1_000;
+const CALL_TIMEOUT_MS = 1_000;
 
 export interface StateCheckOptions {
   readonly engine: RaftEngine;
@@ -85,12 +85,12 @@ export class StateCheck {
   async #compare(index: number): Promise<boolean> {
     const { engine, log } = this.#options;
     const { voters } = engine.membership;
-    const answers = await Promise.all(
-      voters.map(async (node): Promise<[NodeId, string | null | undefined]> => [node, await this.#ask(node, index)]),
+    const responses = await Promise.all(
+      voters.map(async (node): Promise<[NodeId, string | null | undefined]> => [node, await this.#queryHash(node, index)]),
     );
-    const isWhole = answers.every(([, hash]) => hash !== undefined);
+    const isWhole = responses.every(([, hash]) => hash !== undefined);
     const counts = new Map<string, number>();
-    for (const [, hash] of answers) if (hash) counts.set(hash, (counts.get(hash) ?? 0) + 1);
+    for (const [, hash] of responses) if (hash) counts.set(hash, (counts.get(hash) ?? 0) + 1);
     if (counts.size < 2) return isWhole;
     const majority = [...counts].find(([, count]) => 2 * count > voters.length)?.[0];
     if (majority === undefined) {
@@ -101,20 +101,20 @@ export class StateCheck {
       return isWhole;
     }
     const hash = Buffer.from(majority, 'hex');
-    for (const [node, other] of answers) {
+    for (const [node, other] of responses) {
       if (!other || other === majority) continue;
       log.error({ index, tracker: engine.membership.info[node]?.number }, 'a tracker has another state than most');
       if (node === engine.id) this.onMajority(index, hash);
-      else void this.#tell(node, index, hash);
+      else void this.#notifyDiverged(node, index, hash);
     }
     return isWhole;
   }
 
   /** Sends the majority's hash to a diverged tracker, which then closes its connections at once. */
-  async #tell(node: NodeId, index: number, hash: Uint8Array): Promise<void> {
+  async #notifyDiverged(node: NodeId, index: number, hash: Uint8Array): Promise<void> {
     const { channels, log } = this.#options;
     try {
-      await channels.byNode(node)?.rpc?.call('majority_hash', { index, hash }, { timeoutMs: ASK_MS });
+      await channels.byNode(node)?.rpc?.call('majority_hash', { index, hash }, { timeoutMs: CALL_TIMEOUT_MS });
     } catch (error) {
       log.debug({ error: toMtError(error).message }, 'told a tracker that its state is wrong');
     }
@@ -123,12 +123,12 @@ export class StateCheck {
   /**
    * Returns a node's hash in hex: null if the node does not know it or is not connected, undefined if the call failed.
    */
-  async #ask(node: NodeId, index: number): Promise<string | null | undefined> {
+  async #queryHash(node: NodeId, index: number): Promise<string | null | undefined> {
     const { engine, channels, log } = this.#options;
     if (node === engine.id) return hex(this.hashAt(index));
     try {
-      const answer = await channels.byNode(node)?.rpc?.call('state_hash_at', { index }, { timeoutMs: ASK_MS });
-      return hex(answer?.hash ?? null);
+      const response = await channels.byNode(node)?.rpc?.call('state_hash_at', { index }, { timeoutMs: CALL_TIMEOUT_MS });
+      return hex(response?.hash ?? null);
     } catch (error) {
       log.debug({ error: toMtError(error).message }, 'a state was not compared');
       return undefined;

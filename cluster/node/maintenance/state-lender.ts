@@ -2,17 +2,17 @@
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';
-import type { Image } from '../../persistence/state-file.ts';
+import type { StateImage } from '../../persistence/state-file.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
-import { headerOf, type Images } from './images.ts';
+import { headerOf, type StateImages } from './images.ts';
 
 export class StateLender {
-  readonly #images: Images;
+  readonly #images: StateImages;
   /** The open transfers. `idle` cancels a transfer whose reader has stopped. */
-  readonly #loans = new Map<NodeId, { readonly image: Image; readonly idle: NodeJS.Timeout }>();
+  readonly #loans = new Map<NodeId, { readonly image: StateImage; readonly idle: NodeJS.Timeout }>();
 
-  constructor(images: Images) {
+  constructor(images: StateImages) {
     this.#images = images;
   }
 

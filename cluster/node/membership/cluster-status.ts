@@ -6,7 +6,7 @@ import type { Engine, EngineStatus } from '../replication/engine.ts';
 import type { Channels } from '../transport/channels.ts';
 
 /** The timeout of a query. A running tracker responds in a few ms. */
-const ASK_MS = 500;
+const CALL_TIMEOUT_MS = 500;
 const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
 
 export type StatusRow = Omit<TrackerStatus['trackers'][number], 'lag' | 'reachable'>;
@@ -14,7 +14,7 @@ type Entry = EngineStatus['members'][number];
 
 export async function clusterStatus(own: StatusRow, engine: Engine, channels: Channels): Promise<TrackerStatus> {
   const { members, leader } = engine.status();
-  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : ask(member, channels))));
+  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : queryStatus(member, channels))));
   const lastOf = (row: StatusRow) => row.last_index ?? 0;
   const leading = rows.find((row) => row.role === 'leader');
   const newest = leading ? lastOf(leading) : Math.max(0, ...rows.map(lastOf));
@@ -68,24 +68,24 @@ export async function otherClocks(own: number, engine: Engine, channels: Channel
 export async function clockOf(number: number, channels: Channels): Promise<OtherClock | null> {
   const channel = channels.byNumber(number);
   if (!channel?.rpc) return null;
-  const askedAtMs = Date.now();
+  const sentAtMs = Date.now();
   const from = performance.now();
   try {
-    const { now } = await channel.rpc.call('clock', {}, { timeoutMs: ASK_MS });
+    const { now } = await channel.rpc.call('clock', {}, { timeoutMs: CALL_TIMEOUT_MS });
     channel.noteRoundTrip(performance.now() - from);
-    return { number, ahead_ms: Math.round(now - (askedAtMs + Date.now()) / 2) };
+    return { number, ahead_ms: Math.round(now - (sentAtMs + Date.now()) / 2) };
   } catch {
     return null; // it is unreachable, or of an older release
   }
 }
 
-async function ask(member: Entry, channels: Channels): Promise<StatusRow> {
+async function queryStatus(member: Entry, channels: Channels): Promise<StatusRow> {
   const { number, standing } = member;
   const known = { number, address: formatAddress(member) };
   if (standing === 'removed') return { ...known, role: 'removed', ...UNKNOWN };
   try {
     const rpc = channels.byNumber(number)?.rpc;
-    if (rpc) return { ...(await rpc.call('status', {}, { timeoutMs: ASK_MS })), ...known };
+    if (rpc) return { ...(await rpc.call('status', {}, { timeoutMs: CALL_TIMEOUT_MS })), ...known };
   } catch {
     // shown as unreachable
   }

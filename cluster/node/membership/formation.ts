@@ -29,8 +29,8 @@ export interface FormationOptions {
 export class Formation {
   readonly #options: FormationOptions;
   readonly #timer: NodeJS.Timeout;
-  #asking = false;
-  #said = '';
+  #isConfirming = false;
+  #status = '';
   #over = false;
 
   constructor(options: FormationOptions) {
@@ -41,7 +41,7 @@ export class Formation {
 
   /** A message that describes what this tracker is waiting for. */
   get waitingFor(): string {
-    return this.#said;
+    return this.#status;
   }
 
   stop(): void {
@@ -77,7 +77,7 @@ export class Formation {
   }
 
   async #poll(): Promise<void> {
-    if (this.#asking || this.#over) return;
+    if (this.#isConfirming || this.#over) return;
     const { number, incarnation, addresses, channels, onlyJoins } = this.#options;
     const founders: Founder[] = [];
     const missing: string[] = [];
@@ -87,20 +87,20 @@ export class Formation {
       if (other === number) founders.push({ number, incarnation, ...address });
       else if (!hello) missing.push(`tracker ${other} (${formatAddress(address)})`);
       else if (hello.cluster_id !== null) {
-        this.#say(
+        this.#setStatus(
           `Waits to be taken in by the cluster of tracker ${other}, which has formed already (a new tracker: mt trackerd members add)`,
         );
         return;
       } else founders.push({ number: other, incarnation: hello.incarnation, ...address });
     }
-    if (onlyJoins !== null) this.#say(`Waits to be taken in by its cluster: tracker ${number} ${onlyJoins}`);
-    else if (missing.length > 0) this.#say(`Waits for ${missing.join(' and ')} to form the cluster`);
+    if (onlyJoins !== null) this.#setStatus(`Waits to be taken in by its cluster: tracker ${number} ${onlyJoins}`);
+    else if (missing.length > 0) this.#setStatus(`Waits for ${missing.join(' and ')} to form the cluster`);
     else if (number === 1) await this.#decide(founders);
-    else this.#say('Waits for tracker 1 to form the cluster');
+    else this.#setStatus('Waits for tracker 1 to form the cluster');
   }
 
   async #decide(founders: readonly Founder[]): Promise<void> {
-    this.#asking = true;
+    this.#isConfirming = true;
     try {
       const others = founders.filter((founder) => founder.number !== 1);
       await Promise.all(
@@ -110,9 +110,9 @@ export class Formation {
       const clusterId = clusterIdOf(founders);
       this.#found(clusterId, founders);
     } catch (error) {
-      this.#say(`Cannot form the cluster yet: ${toMtError(error).message}`);
+      this.#setStatus(`Cannot form the cluster yet: ${toMtError(error).message}`);
     } finally {
-      this.#asking = false;
+      this.#isConfirming = false;
     }
   }
 
@@ -128,9 +128,9 @@ export class Formation {
     this.stop();
   }
 
-  #say(what: string): void {
-    if (what === this.#said) return;
-    this.#said = what;
+  #setStatus(what: string): void {
+    if (what === this.#status) return;
+    this.#status = what;
     this.#options.log.info(what);
   }
 }

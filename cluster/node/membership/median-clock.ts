@@ -9,12 +9,12 @@ const AGREES_MS = 1_000;
 const POLL_MS = 10_000;
 
 export class MedianClock {
-  readonly #askOthers: () => Promise<readonly OtherClock[]>;
+  readonly #queryOthers: () => Promise<readonly OtherClock[]>;
   #aheadMs = 0;
   #polledAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(askOthers: () => Promise<readonly OtherClock[]>) {
-    this.#askOthers = askOthers;
+  constructor(queryOthers: () => Promise<readonly OtherClock[]>) {
+    this.#queryOthers = queryOthers;
   }
 
   /** Returns Unix ms by the median clock, or by the local clock if they agree. */
@@ -26,14 +26,14 @@ export class MedianClock {
   get note(): string | null {
     const offMs = Math.abs(this.#aheadMs);
     if (offMs < OFF_MS_MAX) return null;
-    return `its clock is ${inWords(offMs)} ${this.#aheadMs > 0 ? 'ahead of' : 'behind'} the other trackers: set it right`;
+    return `its clock is ${formatOffset(offMs)} ${this.#aheadMs > 0 ? 'ahead of' : 'behind'} the other trackers: set it right`;
   }
 
   /** Measures the other clocks every POLL_MS. Called once a second. */
   async poll(): Promise<void> {
     if (performance.now() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = performance.now();
-    this.#aheadMs = aheadOfMedian((await this.#askOthers()).map(({ ahead_ms }) => ahead_ms));
+    this.#aheadMs = aheadOfMedian((await this.#queryOthers()).map(({ ahead_ms }) => ahead_ms));
   }
 }
 
@@ -46,7 +46,7 @@ export function aheadOfMedian(others: readonly number[]): number {
   return -all[Math.floor((all.length - 1) / 2)]! || 0;
 }
 
-function inWords(ms: number): string {
+function formatOffset(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds < 120) return `${seconds} seconds`;
   if (seconds < 2 * 3_600) return `${Math.round(seconds / 60)} minutes`;

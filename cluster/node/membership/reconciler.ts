@@ -24,7 +24,7 @@ export interface ReconcilerOptions {
 }
 
 /** Transient errors of a tracker that is down or busy, which are not refusals. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([
+const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'TRACKER_UNREACHABLE',
   'TIMEOUT',
   'CLOSED',
@@ -36,7 +36,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   #busy = false;
   #leaderlessPolls = 0;
-  #said = '';
+  #lastLogged = '';
   /** The last refusal of each tracker. */
   readonly #refusals = new Map<number, string>();
 
@@ -62,9 +62,9 @@ export class Reconciler {
    * round.
    */
   async #reconcileMember(channel: Channel): Promise<boolean> {
-    if (await this.#tellFounder(channel)) return false;
-    if (!this.#options.engine.isLeader || (await this.#tellRemoved(channel))) return false;
-    return this.#takeIn(channel);
+    if (await this.#notifyFounder(channel)) return false;
+    if (!this.#options.engine.isLeader || (await this.#notifyRemoved(channel))) return false;
+    return this.#admit(channel);
   }
 
   #onRefused({ number }: Channel): (error: unknown) => false {
@@ -72,14 +72,14 @@ export class Reconciler {
       const { code, message } = toMtError(error);
       const isNew = this.#refusals.get(number) !== message;
       this.#refusals.set(number, message);
-      const isPassing = PASSING.has(code);
-      this.#options.log[isNew && !isPassing ? 'warn' : 'debug']({ tracker: number, code }, message);
+      const isTransient = TRANSIENT.has(code);
+      this.#options.log[isNew && !isTransient ? 'warn' : 'debug']({ tracker: number, code }, message);
       return false;
     };
   }
 
   /** Notifies a founder that crashed before it learned of the founding. */
-  async #tellFounder({ hello, rpc }: Channel): Promise<boolean> {
+  async #notifyFounder({ hello, rpc }: Channel): Promise<boolean> {
     const { founders, clusterId } = this.#options;
     if (!hello || !rpc || hello.cluster_id !== null) return false;
     if (!founders?.some((founder) => founder.incarnation === hello.incarnation)) return false;
@@ -87,7 +87,7 @@ export class Reconciler {
     return true;
   }
 
-  async #tellRemoved({ hello, rpc, number }: Channel): Promise<boolean> {
+  async #notifyRemoved({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
     // A removed tracker stops permanently, so notify it only once the removal is applied.
@@ -98,7 +98,7 @@ export class Reconciler {
   }
 
   /** Takes the next step towards making this incarnation, and no other, the tracker's voter. */
-  async #takeIn({ hello, rpc, number }: Channel): Promise<boolean> {
+  async #admit({ hello, rpc, number }: Channel): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
     const { voters, learners, info } = engine.membership;
@@ -129,20 +129,20 @@ export class Reconciler {
   #explainNoLeader(): void {
     const { engine, channels, log } = this.#options;
     this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;
-    if (this.#leaderlessPolls === 0) this.#said = '';
+    if (this.#leaderlessPolls === 0) this.#lastLogged = '';
     if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
     const { voters, info } = engine.membership;
     if (voters.length === 0) return; // a learner that has not received the membership yet
     const missing = voters.filter((node) => node !== engine.id && !channels.byNode(node)?.hello);
     if (2 * (voters.length - missing.length) > voters.length) return;
-    const inWords = missing.map((node) => {
+    const reasons = missing.map((node) => {
       const number = Number(info[node]?.number);
       const isOther = channels.byNumber(number)?.hello;
       return `tracker ${number} ${isOther ? 'came back without its data' : 'does not answer'}`;
     });
-    const what = `Nobody can lead: of ${voters.length} voters, ${inWords.join(', ')}`;
-    if (what === this.#said) return;
-    this.#said = what;
+    const what = `Nobody can lead: of ${voters.length} voters, ${reasons.join(', ')}`;
+    if (what === this.#lastLogged) return;
+    this.#lastLogged = what;
     log.error(`${what}. If their data is lost for good: mt trackerd recover`);
   }
 }

@@ -16,7 +16,7 @@ const PASS_MS_MAX = 2_000;
 const OTHERS_MS_MAX = 300;
 
 /** A daemon's observed address, and the age of its stream. */
-export interface Heard {
+export interface CallDelivery {
   readonly seen: Address;
   readonly age_ms: number;
 }
@@ -28,7 +28,7 @@ interface Listener {
   readonly deliver: (call: PeerCall) => void;
 }
 
-export class Calls {
+export class CallForwarder {
   readonly #channels: Pick<Channels, 'all' | 'byNumber'>;
   readonly #listeners = new Map<string, Listener>();
 
@@ -61,7 +61,7 @@ export class Calls {
    * @param via the number of the caller's tracker, if that is another one.
    * @returns null if the daemon is not connected here.
    */
-  deliver(to: string, call: PeerCall, via?: number): Heard | null {
+  deliver(to: string, call: PeerCall, via?: number): CallDelivery | null {
     const listener = this.#listeners.get(to);
     if (!listener) return null;
     // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
@@ -82,16 +82,16 @@ export class Calls {
    */
   async call(to: string, call: PeerCall): Promise<Address | null> {
     const here = this.deliver(to, call);
-    const heard = here ? [here] : [];
-    const asked = [...this.#channels.all].map(async ({ rpc }) => {
-      const answer = await rpc?.call('pass_call', { to, call }, { timeoutMs: PASS_MS_MAX });
-      if (!answer?.heard) throw new Error('not there');
-      heard.push(answer.heard);
+    const deliveries = here ? [here] : [];
+    const forwarded = [...this.#channels.all].map(async ({ rpc }) => {
+      const response = await rpc?.call('pass_call', { to, call }, { timeoutMs: PASS_MS_MAX });
+      if (!response?.heard) throw new Error('not there');
+      deliveries.push(response.heard);
     });
-    const all = Promise.allSettled(asked);
-    if (!here) await Promise.any(asked).catch(() => {});
+    const all = Promise.allSettled(forwarded);
+    if (!here) await Promise.any(forwarded).catch(() => {});
     await Promise.race([all, sleep(OTHERS_MS_MAX, null, { ref: false })]);
-    return heard.sort((one, other) => one.age_ms - other.age_ms)[0]?.seen ?? null;
+    return deliveries.sort((one, other) => one.age_ms - other.age_ms)[0]?.seen ?? null;
   }
 }
 

@@ -24,7 +24,7 @@ export interface Report extends HeartbeatDetails<DownloadProgress> {
   readonly pace: number;
 }
 
-interface Heard {
+interface LeaseRenewal {
   epoch: number;
   atMs: number;
   /** The lease began without a heartbeat, and none has come since. */
@@ -43,7 +43,7 @@ type Pieces = Map<string, Map<string, number>>;
 export class Leases {
   /** The heartbeat pace assigned to daemons that support pacing. */
   pace = 1;
-  readonly #heard = new Map<string, Heard>();
+  readonly #renewal = new Map<string, LeaseRenewal>();
   /** Download progress. Each heartbeat replaces it, so an entry disappears with its download. */
   readonly #progress: Pieces = new Map();
   /** The servable pieces of damaged shares. An entry disappears when its share is complete again. */
@@ -69,7 +69,7 @@ export class Leases {
   heartbeat(
     session: string,
     epoch: number,
-    told: { readonly downloads: readonly FileParams[]; readonly shortfalls: readonly FileParams[] },
+    details: { readonly downloads: readonly FileParams[]; readonly shortfalls: readonly FileParams[] },
     nowMs: number,
     pace = 1,
   ): void {
@@ -77,8 +77,8 @@ export class Leases {
     this.#unreported.set(session, epoch);
     const byFile = (rows: readonly FileParams[]) =>
       new Map(rows.map((row) => [keyOf(row.group_id, row.file_name), row.pieces]));
-    this.#setProgress(session, byFile(told.downloads));
-    this.#setShortfalls(session, byFile(told.shortfalls));
+    this.#setProgress(session, byFile(details.downloads));
+    this.#setShortfalls(session, byFile(details.shortfalls));
   }
 
   /**
@@ -89,16 +89,16 @@ export class Leases {
     if (!files?.has(keyOf(group, file))) return;
     const left = [...files].filter(([key]) => key !== keyOf(group, file));
     this.#setShortfalls(session, new Map(left));
-    const heard = this.#heard.get(session);
-    if (heard) this.#unreported.set(session, heard.epoch);
+    const renewal = this.#renewal.get(session);
+    if (renewal) this.#unreported.set(session, renewal.epoch);
   }
 
   /** Records the leases that another tracker reported. */
-  reported(leases: readonly Lease[], told: HeartbeatDetails<DownloadProgress>, nowMs: number): void {
-    const progress = bySession(told.progress);
-    const shortfalls = bySession(told.shortfalls);
+  recordReport(leases: readonly Lease[], details: HeartbeatDetails<DownloadProgress>, nowMs: number): void {
+    const progress = bySession(details.progress);
+    const shortfalls = bySession(details.shortfalls);
     for (const [session, epoch] of leases) {
-      this.#note(session, epoch, nowMs, told.pace ?? 1);
+      this.#note(session, epoch, nowMs, details.pace ?? 1);
       this.#setProgress(session, progress.get(session) ?? new Map());
       this.#setShortfalls(session, shortfalls.get(session) ?? new Map());
     }
@@ -111,7 +111,7 @@ export class Leases {
   takeReports(leasesMax: number, rowsMax: number): Report[] {
     const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[]; pace: number }[] =
       [];
-    const paceOf = ([session]: Lease): number => this.#heard.get(session)?.pace ?? 1;
+    const paceOf = ([session]: Lease): number => this.#renewal.get(session)?.pace ?? 1;
     let rows = 0;
     for (const lease of [...this.#unreported].sort((a, b) => paceOf(a) - paceOf(b))) {
       const [session] = lease;
@@ -149,12 +149,12 @@ export class Leases {
       [...files.keys()].map(partsOf).flatMap(([id, name]) => (id === group ? name : [])),
     );
 
-  /** Returns the servable pieces of a daemon's share, or null for all. See `MissingPiecesOf` in the queries. */
-  readonly missingPiecesOf = (session: string, group: string, file: string): number | null => {
+  /** Returns the servable pieces of a daemon's share, or null for all. See `ServablePiecesOf` in the queries. */
+  readonly servablePiecesOf = (session: string, group: string, file: string): number | null => {
     return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;
   };
 
-  startAfresh(nowMs: number): void {
+  restartAll(nowMs: number): void {
     this.#leaderSinceMs = nowMs;
   }
 
@@ -165,39 +165,39 @@ export class Leases {
     const alive = new Set<string>();
     for (const { session, epoch } of online) {
       alive.add(session);
-      const heard = this.#heard.get(session);
+      const renewal = this.#renewal.get(session);
       // A session that just logged in or resumed starts its lease now. Another tracker may have assigned it the
       // cluster's pace.
-      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs, heard?.pace ?? this.pace, true);
-      else if (this.#isOver(heard, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
+      if (!renewal || renewal.epoch < epoch) this.#note(session, epoch, nowMs, renewal?.pace ?? this.pace, true);
+      else if (this.#isOver(renewal, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
     }
-    for (const session of this.#heard.keys()) if (!alive.has(session)) this.#forget(session);
+    for (const session of this.#renewal.keys()) if (!alive.has(session)) this.#forget(session);
     return expired;
   }
 
   /** Returns the time since the session's last heartbeat, or null if this tracker knows of none. */
   silentMs(session: string, nowMs: number): number | null {
-    const heard = this.#heard.get(session);
-    return heard && !heard.isAssumed ? nowMs - heard.atMs : null;
+    const renewal = this.#renewal.get(session);
+    return renewal && !renewal.isAssumed ? nowMs - renewal.atMs : null;
   }
 
   /** Drops long-expired leases on a follower, where `expired` does not run. */
   prune(nowMs: number): void {
-    for (const [session, { atMs, pace }] of this.#heard) if (nowMs - atMs > 2 * leaseMsAt(pace)) this.#forget(session);
+    for (const [session, { atMs, pace }] of this.#renewal) if (nowMs - atMs > 2 * leaseMsAt(pace)) this.#forget(session);
   }
 
-  #isOver({ atMs, pace }: Heard, nowMs: number): boolean {
+  #isOver({ atMs, pace }: LeaseRenewal, nowMs: number): boolean {
     return nowMs - Math.max(atMs, this.#leaderSinceMs) > leaseMsAt(pace);
   }
 
   #note(session: string, epoch: number, atMs: number, pace: number, isAssumed = false): void {
-    const heard = this.#heard.get(session);
-    if (!heard) this.#heard.set(session, { epoch, atMs, pace, isAssumed });
-    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs, pace, isAssumed });
+    const renewal = this.#renewal.get(session);
+    if (!renewal) this.#renewal.set(session, { epoch, atMs, pace, isAssumed });
+    else if (epoch >= renewal.epoch) Object.assign(renewal, { epoch, atMs, pace, isAssumed });
   }
 
   #forget(session: string): void {
-    this.#heard.delete(session);
+    this.#renewal.delete(session);
     this.#progress.delete(session);
     this.#shortfalls.delete(session);
   }

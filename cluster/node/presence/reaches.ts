@@ -14,11 +14,11 @@ export type ReachRow = [session: string, reach: Reach];
 
 interface Known {
   reach: Reach;
-  heardAtMs: number;
+  refreshedAtMs: number;
   passedOnAtMs: number;
 }
 
-export class Reaches {
+export class ReachabilityCache {
   readonly #known = new Map<string, Known>();
   readonly #onChange: (session: string) => void;
   /** The sessions to report to the other trackers. */
@@ -42,7 +42,7 @@ export class Reaches {
   }
 
   /** Records the addresses that another tracker reported. */
-  reported(rows: readonly ReachRow[], nowMs: number): void {
+  recordReport(rows: readonly ReachRow[], nowMs: number): void {
     for (const [session, reach] of rows) this.#note(session, reach, nowMs);
   }
 
@@ -59,16 +59,16 @@ export class Reaches {
   }
 
   prune(nowMs: number): void {
-    for (const [session, { heardAtMs }] of this.#known) if (nowMs - heardAtMs > FORGET_MS) this.#known.delete(session);
+    for (const [session, { refreshedAtMs }] of this.#known) if (nowMs - refreshedAtMs > FORGET_MS) this.#known.delete(session);
   }
 
   #note(session: string, reach: Reach, nowMs: number): Known {
     const before = this.#known.get(session);
     if (before && isDeepStrictEqual(before.reach, reach)) {
-      before.heardAtMs = nowMs;
+      before.refreshedAtMs = nowMs;
       return before;
     }
-    const known = { reach, heardAtMs: nowMs, passedOnAtMs: -Infinity };
+    const known = { reach, refreshedAtMs: nowMs, passedOnAtMs: -Infinity };
     this.#known.set(session, known);
     this.#onChange(session);
     return known;

@@ -1,27 +1,27 @@
 // The relays that have registered with this tracker (cluster/relay/), and their passes. A registration expires unless
 // it is renewed.
 import type { KeyObject } from 'node:crypto';
-import { PASS_TTL_MS, type Pass, signPass } from '../../../codec/auth/relay.ts';
+import { PASS_TTL_MS, type RelayPass, signPass } from '../../../codec/auth/relay.ts';
 import { formatAddress } from '../../../codec/ids.ts';
-import type { Meeting } from '../../../codec/tracker/reach.ts';
+import type { RelayMeeting } from '../../../codec/tracker/reach.ts';
 
 /** The interval at which a relay renews its registration. */
 export const OFFER_MS = 3_000;
 const LEASE_MS = 4 * OFFER_MS;
 
-type Offer = Omit<Meeting, 'pass'>;
+type Offer = Omit<RelayMeeting, 'pass'>;
 
 export class Relays {
-  readonly #offered = new Map<string | number, { offer: Offer; atMs: number }>();
+  readonly #register = new Map<string | number, { offer: Offer; atMs: number }>();
 
-  offered(offer: Offer, nowMs: number): void {
-    this.#offered.set(offer.tracker ?? formatAddress(offer.address), { offer, atMs: nowMs });
+  register(offer: Offer, nowMs: number): void {
+    this.#register.set(offer.tracker ?? formatAddress(offer.address), { offer, atMs: nowMs });
   }
 
   /** Returns the relays whose registration has not expired. */
   registered(nowMs: number): Offer[] {
-    for (const [name, { atMs }] of this.#offered) if (nowMs - atMs > LEASE_MS) this.#offered.delete(name);
-    return [...this.#offered.values()].map(({ offer }) => offer);
+    for (const [name, { atMs }] of this.#register) if (nowMs - atMs > LEASE_MS) this.#register.delete(name);
+    return [...this.#register.values()].map(({ offer }) => offer);
   }
 
   /**
@@ -29,10 +29,10 @@ export class Relays {
    * @param nowMs the cluster's time in Unix ms.
    * @param preferred the number of a tracker whose relay is chosen, if it has one.
    */
-  meet(between: Omit<Pass, 'expires_at'>, clusterKey: KeyObject, nowMs: number, preferred?: number): Meeting | null {
+  arrangeMeeting(between: Omit<RelayPass, 'expires_at'>, clusterKey: KeyObject, nowMs: number, preferred?: number): RelayMeeting | null {
     const registered = this.registered(performance.now());
     const offer =
-      this.#offered.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
+      this.#register.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];
     if (!offer) return null;
     return { ...offer, pass: signPass({ ...between, expires_at: nowMs + PASS_TTL_MS }, clusterKey) };
   }

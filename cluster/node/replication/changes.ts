@@ -3,8 +3,8 @@ import type { Index, Input, NodeId, Output, Ref, RefusalReason } from '../../raf
 
 export type TransferOutcome = 'done' | 'timeout' | 'aborted' | RefusalReason;
 
-export class Changes {
-  readonly #asked = new Map<Ref, (refusal: RefusalReason | null) => void>();
+export class PendingChanges {
+  readonly #pending = new Map<Ref, (refusal: RefusalReason | null) => void>();
   readonly #indexOf = new Map<Ref, Index>();
   readonly #transfers = new Map<Ref, (outcome: TransferOutcome) => void>();
 
@@ -14,7 +14,7 @@ export class Changes {
    */
   change(ref: Ref, input: () => void): Promise<RefusalReason | null> {
     return new Promise((resolve) => {
-      this.#asked.set(ref, resolve);
+      this.#pending.set(ref, resolve);
       input();
     });
   }
@@ -28,7 +28,7 @@ export class Changes {
 
   /** Records a change's log index. Like `refused` and `lost`, it returns whether the ref belongs to a change. */
   accepted(ref: Ref, index: Index): boolean {
-    if (!this.#asked.has(ref)) return false;
+    if (!this.#pending.has(ref)) return false;
     this.#indexOf.set(ref, index);
     return true;
   }
@@ -54,8 +54,8 @@ export class Changes {
   }
 
   #end(ref: Ref, refusal: RefusalReason | null): boolean {
-    const resolve = this.#asked.get(ref);
-    this.#asked.delete(ref);
+    const resolve = this.#pending.get(ref);
+    this.#pending.delete(ref);
     this.#indexOf.delete(ref);
     resolve?.(refusal);
     return resolve !== undefined;

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { applyEntry } from '../../persistence/apply-entry.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { applyRows } from '../../persistence/replay.ts';
-import type { Image } from '../../persistence/state-file.ts';
+import type { StateImage } from '../../persistence/state-file.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../persistence/state-file.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import { createRaft } from '../../raft/core.ts';
 import { decodeMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -65,7 +65,7 @@ export interface ReceivedRaftSnapshot {
 }
 
 export class Driver {
-  readonly #store: Store;
+  readonly #database: TrackerDatabase;
   readonly #host: DriverHost;
   readonly #raft: Raft;
   /** Null for a tracker whose state is being repaired (standby.ts). It only keeps the log. */
@@ -97,19 +97,19 @@ export class Driver {
   /** The bytes of the entries applied since the start. */
   appliedBytes = 0;
 
-  constructor(store: Store, file: StateFile | null, config: RaftConfig, host: DriverHost) {
-    this.#store = store;
+  constructor(database: TrackerDatabase, file: StateFile | null, config: RaftConfig, host: DriverHost) {
+    this.#database = database;
     this.#file = file;
     this.#host = host;
-    const { term, vote } = store.hardState;
-    const applied = file?.state.index ?? store.snapshots.newest().meta.index;
+    const { term, vote } = database.hardState;
+    const applied = file?.state.index ?? database.snapshots.newest().meta.index;
     // Nobody can replace a sole voter's entries. Commit them without an election, which a full disk would prevent.
-    const last = store.positionAt(store.log.lastIndex()).meta;
-    if (isSoleVoter(last.membership, config.id)) store.noteCommit(last.index);
-    const commit = Math.max(store.commitIndex, applied);
-    this.#raft = createRaft(config, { hardState: { term, vote }, commit, applied, isStateless: !file }, store.log);
+    const last = database.positionAt(database.log.lastIndex()).meta;
+    if (isSoleVoter(last.membership, config.id)) database.noteCommit(last.index);
+    const commit = Math.max(database.commitIndex, applied);
+    this.#raft = createRaft(config, { hardState: { term, vote }, commit, applied, isStateless: !file }, database.log);
     this.#commit = applied;
-    this.#appliedMembership = store.positionAt(applied).meta.membership;
+    this.#appliedMembership = database.positionAt(applied).meta.membership;
     this.#ticksDueMs = performance.now() + TICK_MS;
   }
 
@@ -145,7 +145,7 @@ export class Driver {
 
   start(): void {
     this.#setPeriod(1);
-    if (!this.#store.isBootRecorded) this.#onDiskFull();
+    if (!this.#database.isBootRecorded) this.#onDiskFull();
     if (isSoleVoter(this.#appliedMembership, this.#raft.status().id)) this.campaign(); // nobody to wait for
     this.wake();
   }
@@ -181,11 +181,11 @@ export class Driver {
     const startedAtMs = performance.now();
     this.#saveAgainAtMs = null;
     if (this.stateFile.position?.meta.index === index) return true;
-    if (this.stateFile.save(this.#store.positionAt(index))) {
-      this.#store.noteStateSaved(index);
+    if (this.stateFile.save(this.#database.positionAt(index))) {
+      this.#database.noteStateSaved(index);
       return true;
     }
-    for (const _ of applyRows(this.#store, this.state, this.#store.log.chainAt(this.state.index), index, 'required'));
+    for (const _ of applyRows(this.#database, this.state, this.#database.log.chainAt(this.state.index), index, 'required'));
     this.#saveAgainAtMs = performance.now() + Math.max(SAVE_AGAIN_MS_MIN, 10 * (performance.now() - startedAtMs));
     this.#onDiskFull();
     this.#host.onStateReplaced();
@@ -198,7 +198,7 @@ export class Driver {
   }
 
   /** Saves and freezes the state file, and returns its image, or null if that is not possible now. */
-  freezeState(): Image | null {
+  freezeState(): StateImage | null {
     return this.stateFile.isFrozen || (!this.#diskFull && this.saveState()) ? this.stateFile.freeze() : null;
   }
 
@@ -279,15 +279,15 @@ export class Driver {
 
   /** Sends and persists one output of the core, and returns the resulting inputs. */
   #carryOut(output: Output): Input[] {
-    if (this.#store.isBootRecorded) for (const message of output.sendNow) this.#host.send(message);
+    if (this.#database.isBootRecorded) for (const message of output.sendNow) this.#host.send(message);
     if (output.write) this.#writes.push(output.write);
-    if (this.#store.isBootRecorded) for (const message of output.sendAfterDurable) this.#afterDurable.push(message);
+    if (this.#database.isBootRecorded) for (const message of output.sendAfterDurable) this.#afterDurable.push(message);
     const inputs: Input[] = [];
     if (!this.#diskFull) this.#persist(inputs);
     this.#host.onOutput(output);
     if (output.commit) {
       this.#commit = output.commit.hi - 1;
-      this.#store.noteCommit(this.#commit);
+      this.#database.noteCommit(this.#commit);
     }
     return inputs;
   }
@@ -297,7 +297,7 @@ export class Driver {
       this.#host.flush();
       const received = (index: Index) => this.#received.get(index)?.snapshot ?? null;
       const asReleased = this.#file !== null && hasOldRules(this.#file.state);
-      if (!this.#store.commit({ writes: this.#writes, received, asReleased })) {
+      if (!this.#database.commit({ writes: this.#writes, received, asReleased })) {
         this.#diskFull = true;
         inputs.push({ type: 'disk', state: 'full' });
         return;
@@ -316,7 +316,7 @@ export class Driver {
 
   /** Replaces the state with the received Raft snapshot. */
   #install({ snapshot, path }: ReceivedRaftSnapshot): void {
-    const own = join(this.#store.dataDir, STATE_FILE);
+    const own = join(this.#database.dataDir, STATE_FILE);
     this.closeState();
     replaceStateFile(path, own);
     this.#file = new StateFile(own);
@@ -352,7 +352,7 @@ export class Driver {
   #applyEntry(entry: Entry): void {
     this.appliedBytes += entry.sizeBytes;
     if (entry.kind === 'command') {
-      const attachment = this.#store.log.attachment(entry) ?? undefined;
+      const attachment = this.#database.log.attachment(entry) ?? undefined;
       this.#host.onApplied(applyEntry(this.state, entry.index, entry.data, attachment).applied);
     } else {
       if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);
@@ -397,7 +397,7 @@ export class Driver {
 
   /** Retries, in order, the writes that failed on a full disk. */
   #retryDisk(): void {
-    if (!this.#store.recordBoot()) return;
+    if (!this.#database.recordBoot()) return;
     if (this.#saveAgainAtMs !== null && (performance.now() < this.#saveAgainAtMs || !this.saveState())) return;
     const inputs: Input[] = [];
     this.#diskFull = false;

@@ -5,7 +5,7 @@ import type { Applied, Command, Reply } from '../../state/log/types.ts';
 import type { MemberStanding } from './roster.ts';
 
 /** A command before the leader stamps its time. */
-export type Proposed = Command extends infer C ? (C extends Command ? Omit<C, 'at'> : never) : never;
+export type ProposedCommand = Command extends infer C ? (C extends Command ? Omit<C, 'at'> : never) : never;
 
 export interface ProposeOptions {
   /** The deadline in ms from now; 0 for COMMAND_MS_DEFAULT. */
@@ -20,7 +20,7 @@ export interface Engine {
    * @throws MtError NO_QUORUM if no leader accepted it, OUTCOME_UNKNOWN, OVERLOADED, DISK_FULL, TOO_LARGE. Before the
    * log: PROTOCOL if it is malformed, PROTOCOL_VERSION if it needs newer log rules.
    */
-  propose(command: Proposed, options: ProposeOptions): Promise<Reply>;
+  propose(command: ProposedCommand, options: ProposeOptions): Promise<Reply>;
   /**
    * Waits until this tracker's state is at least as new as everything acknowledged before the call.
    * @throws MtError NO_QUORUM when that cannot be known in time.

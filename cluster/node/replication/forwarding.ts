@@ -7,7 +7,7 @@ import { FORWARD_BYTES_MAX } from '../base/settings.ts';
 import type { Outgoing } from './pending-commands.ts';
 
 /** Splits outgoing commands into frames within the size limit. */
-export function* inFrames(outgoing: readonly Outgoing[]): Generator<ForwardedProposal[]> {
+export function* splitIntoFrames(outgoing: readonly Outgoing[]): Generator<ForwardedProposal[]> {
   let batch: ForwardedProposal[] = [];
   let size = 0;
   for (const { ref, data, attachment } of outgoing) {
@@ -28,7 +28,7 @@ export function* inFrames(outgoing: readonly Outgoing[]): Generator<ForwardedPro
  * Attaches a forwarded command's manifest, and validates the command.
  * @returns why it must not enter a log under these rules, or null if it may.
  */
-export function receive(
+export function checkForwarded(
   data: Uint8Array,
   manifest: Uint8Array | null,
   rules: number,

@@ -48,11 +48,11 @@ export class LeaderlessReads {
     const { index, voters } = this.#ends.applied();
     let missing = majority(voters.length);
     return new Promise((resolve, reject) => {
-      const asked = voters.map(async (voter) => {
+      const queries = voters.map(async (voter) => {
         const end = await this.#ends.of(voter);
         if (end !== null && end <= index && --missing === 0) resolve(true);
       });
-      Promise.all(asked).then(() => resolve(false), reject);
+      Promise.all(queries).then(() => resolve(false), reject);
     });
   }
 }

@@ -4,7 +4,7 @@
 // to send.
 
 import { withCause } from '../../../codec/causes/causes.ts';
-import type { Outcome } from '../../../codec/cluster/tracker-channel.ts';
+import type { ForwardedOutcome } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
 import { type Attachment, attach, attachmentOf } from '../../persistence/attachments.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
@@ -50,7 +50,7 @@ export class PendingCommands {
   readonly #joined = new Map<Ref, readonly Ref[]>();
   #nextRef = 1;
   /** Outcomes for other trackers, sent once a turn. */
-  #answers = new Map<AcceptedChannel, Outcome[]>();
+  #outcomes = new Map<AcceptedChannel, ForwardedOutcome[]>();
 
   /** The number of pending commands, including forwarded ones. */
   get size(): number {
@@ -130,7 +130,7 @@ export class PendingCommands {
     const pending = this.#take(ref);
     if (pending?.kind === 'own') pending.resolve(reply);
     else if (pending)
-      this.#answer(pending, { ref: pending.remoteRef, outcome: 'applied', reply: { ...reply } as never });
+      this.#queueOutcome(pending, { ref: pending.remoteRef, outcome: 'applied', reply: { ...reply } as never });
   }
 
   refused(ref: Ref, reason: RefusalReason | string): void {
@@ -138,7 +138,7 @@ export class PendingCommands {
     const pending = this.#byRef.get(ref);
     if (pending?.kind === 'forwarded') {
       this.#byRef.delete(ref);
-      this.#answer(pending, { ref: pending.remoteRef, outcome: 'refused', reason });
+      this.#queueOutcome(pending, { ref: pending.remoteRef, outcome: 'refused', reason });
     } else if (pending) {
       pending.refusal = reason;
       const final = finalError(reason);
@@ -157,7 +157,7 @@ export class PendingCommands {
     const pending = this.#byRef.get(ref);
     if (pending?.kind === 'forwarded') {
       this.#byRef.delete(ref);
-      this.#answer(pending, { ref: pending.remoteRef, outcome: 'unknown' });
+      this.#queueOutcome(pending, { ref: pending.remoteRef, outcome: 'unknown' });
     } else if (pending) {
       pending.uncertain = true;
       this.#wait(ref, pending);
@@ -168,7 +168,7 @@ export class PendingCommands {
    * Handles the outcome of a forwarded command. The leader may have changed and the command been sent elsewhere since;
    * then only the outcome "applied" counts.
    */
-  outcome(outcome: Outcome): void {
+  outcome(outcome: ForwardedOutcome): void {
     if (outcome.outcome === 'applied') this.applied(outcome.ref, outcome.reply as Reply);
     else if (!this.#away.has(outcome.ref)) return;
     else if (outcome.outcome === 'refused') this.refused(outcome.ref, outcome.reason);
@@ -194,10 +194,10 @@ export class PendingCommands {
   }
 
   /** Returns and clears this turn's outcomes for each other tracker. */
-  takeAnswers(): Map<AcceptedChannel, Outcome[]> {
-    const answers = this.#answers;
-    if (answers.size > 0) this.#answers = new Map();
-    return answers;
+  takeOutcomes(): Map<AcceptedChannel, ForwardedOutcome[]> {
+    const outcomes = this.#outcomes;
+    if (outcomes.size > 0) this.#outcomes = new Map();
+    return outcomes;
   }
 
   /** Queues a command to be resent. Its bytes are copied, since the original may be in a log with its timestamp. */
@@ -223,10 +223,10 @@ export class PendingCommands {
     return pending;
   }
 
-  #answer(pending: Forwarded, outcome: Outcome): void {
-    const answers = this.#answers.get(pending.from);
-    if (answers) answers.push(outcome);
-    else this.#answers.set(pending.from, [outcome]);
+  #queueOutcome(pending: Forwarded, outcome: ForwardedOutcome): void {
+    const outcomes = this.#outcomes.get(pending.from);
+    if (outcomes) outcomes.push(outcome);
+    else this.#outcomes.set(pending.from, [outcome]);
   }
 }
 

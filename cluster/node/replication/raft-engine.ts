@@ -8,12 +8,12 @@ import {
   encodeOutcomes,
   encodeProposals,
   type ForwardedProposal,
-  type Outcome,
+  type ForwardedOutcome,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
 import type { StateFile } from '../../persistence/state-file.ts';
-import type { Store } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/store.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type {
   Input,
@@ -33,10 +33,10 @@ import type { Applied, Command, Reply } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { RAFT_SETTINGS, SWEEP_TICKS, TICK_MS } from '../base/settings.ts';
 import type { AcceptedChannel, Channels } from '../transport/channels.ts';
-import { Changes, type TransferOutcome } from './changes.ts';
+import { PendingChanges, type TransferOutcome } from './changes.ts';
 import { Driver, type DriverHost } from './driver.ts';
-import type { Engine, EngineStatus, Proposed, ProposeOptions } from './engine.ts';
-import { inFrames, receive } from './forwarding.ts';
+import type { Engine, EngineStatus, ProposedCommand, ProposeOptions } from './engine.ts';
+import { splitIntoFrames, checkForwarded } from './forwarding.ts';
 import { LeaderlessReads, LOG_END_MS } from './leaderless-reads.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
@@ -47,7 +47,7 @@ import { waitForRules } from './rules.ts';
 const DRAIN_POLL_MS = 5;
 
 export interface RaftEngineOptions {
-  readonly store: Store;
+  readonly database: TrackerDatabase;
   readonly stateFile: StateFile;
   readonly channels: Channels;
   readonly log: Logger;
@@ -81,7 +81,7 @@ export class RaftEngine implements Engine, DriverHost {
   readonly #indexOfRef = new Map<Ref, number>();
   /** The commands that were forwarded here in this turn. */
   #forwarded: Proposal[] = [];
-  readonly #changes = new Changes();
+  readonly #changes = new PendingChanges();
   #role: Role = 'follower';
   #leader: NodeId | null = null;
   #membership: Membership;
@@ -89,11 +89,11 @@ export class RaftEngine implements Engine, DriverHost {
   #roundTripTicks = 0;
 
   constructor(options: RaftEngineOptions) {
-    const { store, stateFile } = options;
+    const { database, stateFile } = options;
     this.#options = options;
-    this.id = store.identity.incarnation;
-    const config = { ...RAFT_SETTINGS, id: this.id, boot: store.identity.boot, seed: randomInt(2 ** 32) };
-    this.driver = new Driver(store, stateFile, config, this);
+    this.id = database.identity.incarnation;
+    const config = { ...RAFT_SETTINGS, id: this.id, boot: database.identity.boot, seed: randomInt(2 ** 32) };
+    this.driver = new Driver(database, stateFile, config, this);
     this.#membership = this.driver.status().membership;
   }
 
@@ -133,7 +133,7 @@ export class RaftEngine implements Engine, DriverHost {
     this.driver.stop();
   }
 
-  async propose(command: Proposed, { timeoutMs, manifest }: ProposeOptions): Promise<Reply> {
+  async propose(command: ProposedCommand, { timeoutMs, manifest }: ProposeOptions): Promise<Reply> {
     // The rules only rise, so a command that passes now is valid at whatever index it gets.
     const { data, rules } = encodeForLog({ ...command, at: 0 } as Command, this.state.version);
     if (rules > this.state.version) await waitForRules(() => this.state, rules, `This ${command.type}`, timeoutMs);
@@ -154,7 +154,7 @@ export class RaftEngine implements Engine, DriverHost {
   }
 
   chainAt(index: number): Uint8Array {
-    return this.#options.store.log.chainAt(index);
+    return this.#options.database.log.chainAt(index);
   }
 
   status(): EngineStatus {
@@ -201,14 +201,14 @@ export class RaftEngine implements Engine, DriverHost {
   onProposals(from: AcceptedChannel, proposals: ForwardedProposal[]): void {
     for (const [remoteRef, data, manifest] of proposals) {
       const ref = this.#commands.addForwarded(from, remoteRef);
-      const refusal = receive(data, manifest, this.state.version);
+      const refusal = checkForwarded(data, manifest, this.state.version);
       if (refusal) this.#commands.refused(ref, refusal);
       else this.#forwarded.push({ ref, data, sizeBytes: sizeOf(data) });
     }
     this.driver.wake();
   }
 
-  onOutcomes(outcomes: Outcome[]): void {
+  onOutcomes(outcomes: ForwardedOutcome[]): void {
     for (const outcome of outcomes) this.#commands.outcome(outcome);
   }
 
@@ -275,7 +275,7 @@ export class RaftEngine implements Engine, DriverHost {
       if (!this.#changes.refused(ref, reason)) this.#commands.refused(ref, reason);
     }
     for (const ref of output.unknown) this.#forget(ref);
-    for (const read of output.reads) this.#reads.answered(read.ref, read.index, this.state.index);
+    for (const read of output.reads) this.#reads.onReadIndex(read.ref, read.index, this.state.index);
     if (output.roleChange) this.#onRoleChange(output.roleChange);
     if (output.membership) {
       this.#membership = output.membership;
@@ -302,7 +302,7 @@ export class RaftEngine implements Engine, DriverHost {
 
   onTurnEnd(): void {
     this.#reads.appliedTo(this.state.index);
-    for (const [from, outcomes] of this.#commands.takeAnswers()) {
+    for (const [from, outcomes] of this.#commands.takeOutcomes()) {
       for (const payload of encodeOutcomes(outcomes, from.version)) from.send(PROPOSED_FRAME, payload);
     }
   }
@@ -326,16 +326,16 @@ export class RaftEngine implements Engine, DriverHost {
   }
 
   async #logEndOf(voter: NodeId): Promise<number | null> {
-    if (voter === this.id) return this.#options.store.lastChangeIndex;
-    const asked = this.#options.channels.byNode(voter)?.rpc?.call('last_change', {}, { timeoutMs: LOG_END_MS });
-    return (await asked?.catch(() => null))?.index ?? null;
+    if (voter === this.id) return this.#options.database.lastChangeIndex;
+    const response = this.#options.channels.byNode(voter)?.rpc?.call('last_change', {}, { timeoutMs: LOG_END_MS });
+    return (await response?.catch(() => null))?.index ?? null;
   }
 
   /** Forwards waiting commands to the leader, if it is known and connected. */
   #forward(): void {
     const rpc = this.#leader === null ? null : this.#options.channels.byNode(this.#leader)?.rpc;
     if (!rpc) return;
-    for (const batch of inFrames(this.#commands.takeWaiting(true))) rpc.send(PROPOSE_FRAME, encodeProposals(batch));
+    for (const batch of splitIntoFrames(this.#commands.takeWaiting(true))) rpc.send(PROPOSE_FRAME, encodeProposals(batch));
   }
 
   /** Handles an accepted proposal whose outcome is unknown because leadership was lost. */

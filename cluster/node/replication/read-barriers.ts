@@ -16,7 +16,7 @@ export class ReadBarriers {
   /** Readers whose read index is not requested yet. */
   #waiting: Reader[] = [];
   /** Readers that wait for their read index, by ref. */
-  readonly #asked = new Map<Ref, Reader[]>();
+  readonly #requested = new Map<Ref, Reader[]>();
   /** Readers that wait for their read index to be applied. The list is short and only roughly sorted. */
   #until: { index: Index; readers: Reader[] }[] = [];
   /** Readers that were just refused. They are retried at the next tick, or when there is a leader. */
@@ -35,7 +35,7 @@ export class ReadBarriers {
 
   /** Groups the readers of this turn into one request. */
   take(ref: Ref): void {
-    this.#asked.set(ref, this.#waiting);
+    this.#requested.set(ref, this.#waiting);
     this.#waiting = [];
   }
 
@@ -44,10 +44,10 @@ export class ReadBarriers {
    * @param index null if it was refused.
    * @param appliedIndex the state's index.
    */
-  answered(ref: Ref, index: Index | null, appliedIndex: Index): void {
-    const readers = this.#asked.get(ref);
+  onReadIndex(ref: Ref, index: Index | null, appliedIndex: Index): void {
+    const readers = this.#requested.get(ref);
     if (!readers) return;
-    this.#asked.delete(ref);
+    this.#requested.delete(ref);
     // concat, not a spread: without a quorum, more readers can wait than a call takes arguments.
     if (index === null) this.#later = this.#later.concat(readers);
     else if (index <= appliedIndex) finish(readers);
@@ -94,7 +94,7 @@ export class ReadBarriers {
   *#groups(): Generator<readonly Reader[]> {
     yield this.#waiting;
     yield this.#later;
-    yield* this.#asked.values();
+    yield* this.#requested.values();
     for (const { readers } of this.#until) yield readers;
   }
 }

@@ -14,7 +14,7 @@ import type { Command, CommandType, Payloads } from '../../state/log/types.ts';
 import type { Daemon, Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
 import type { Folder } from '../../state/model/tree-records.ts';
-import { receives } from '../../state/tree/folders.ts';
+import { isReceivingMode } from '../../state/tree/folders.ts';
 
 /** With fewer online folders, a group's reports cost too little to be worth a delay. */
 const FOLDERS_MIN = 16;
@@ -146,5 +146,5 @@ function isFollowing({
   mode,
   state,
 }: Pick<Folder, 'mode'> & { readonly state?: Folder['state'] | undefined }): boolean {
-  return receives(mode) && (!state || state === 'up_to_date' || state === 'syncing');
+  return isReceivingMode(mode) && (!state || state === 'up_to_date' || state === 'syncing');
 }

@@ -38,7 +38,7 @@ export function currentMembers(membership: Membership): RosterEntry[] {
 }
 
 /** Formats trackers for a message: `tracker 2 (192.0.2.2:5353) or tracker 3 (192.0.2.3:5353)`. */
-export function trackersInWords(trackers: readonly (Address & { readonly number: number })[]): string {
+export function formatTrackers(trackers: readonly (Address & { readonly number: number })[]): string {
   return trackers.map((one) => `tracker ${one.number} (${formatAddress(one)})`).join(' or ') || 'another tracker';
 }
 

@@ -12,7 +12,7 @@ import { randomToken } from '../base/tokens.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import { proposeAs, type Requester, requireRules } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
-import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
+import { adviseOldCaller, codeVerdictField } from './one-time-codes.ts';
 
 /** The hex digits of an unknown name's digest: enough to distinguish repeated attempts from different ones. */
 const NAME_DIGEST_LENGTH = 8;
@@ -21,7 +21,7 @@ const createUser: Handler<'create_user'> = async (context, caller, { request, us
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   context.budgets.accounts.take(caller.remote, Date.now());
   if (isTunnelled(caller)) throw refusedInTunnel(context.state(), user_id);
-  const stored = await context.passwords.hash(password, { asker: caller.remote, subject: user_id });
+  const stored = await context.passwords.hash(password, { lane: caller.remote, subject: user_id });
   return proposeAs(context.engine, requester, 'create_user', { user_id, password: stored }, { timeoutMs });
 };
 
@@ -58,9 +58,9 @@ export function similarUser({ users }: State, userId: string): string | null {
 
 const login: Handler<'login' | 'browser_login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
-  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
+  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
-  const passwordVersion = await verify(context, caller, requester, user_id, password, timeoutMs, visitor);
+  const passwordVersion = await verifyPassword(context, caller, requester, user_id, password, timeoutMs, visitor);
   const payload = {
     user_id,
     password_version: passwordVersion,
@@ -68,13 +68,13 @@ const login: Handler<'login' | 'browser_login'> = async (context, caller, params
     address,
     remote: caller.remote,
     ...browser,
-    ...verdictOn(context, user_id, params.otp),
+    ...codeVerdictField(context, user_id, params.otp),
   };
   return proposeAs(context.engine, requester, 'login', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
 /** Returns the fields that a login through a gateway adds to the log entries for its success and its failure. */
-export async function throughGateway(
+export async function gatewayLoginFields(
   context: ServerContext,
   params: { user_id: string; browser?: BrowserLogin },
   timeoutMs: number,
@@ -87,8 +87,8 @@ export async function throughGateway(
 const changePassword: Handler<'change_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, old_password, new_password, login_code } = params;
   const requester = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, requester, old_password, timeoutMs);
-  const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: userId });
+  const { userId, password_version } = await verifyOwnPassword(context, caller, requester, old_password, timeoutMs);
+  const password = await context.passwords.hash(new_password, { lane: caller.remote, subject: userId });
   const renewal = login_code && context.state().version >= RULES_SINCE.secondFactor && { login_code };
   return proposeAs(
     context.engine,
@@ -101,12 +101,12 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
 
 const checkPassword: Handler<'check_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, password } = params;
-  await verifyOwn(context, caller, { request, session, fingerprint: caller.fingerprint }, password, timeoutMs);
+  await verifyOwnPassword(context, caller, { request, session, fingerprint: caller.fingerprint }, password, timeoutMs);
   return {};
 };
 
-/** Verifies the password of the user who is logged in. @throws MtError NOT_LOGGED_IN, or as `verify`. */
-export async function verifyOwn(
+/** Verifies the password of the user who is logged in. @throws MtError NOT_LOGGED_IN, or as `verifyPassword`. */
+export async function verifyOwnPassword(
   context: ServerContext,
   caller: Caller,
   requester: Requester & { readonly session: string },
@@ -119,7 +119,7 @@ export async function verifyOwn(
   const shown = context.state().sessions.get(requester.session)?.gateway
     ? { visitor: caller.fingerprint.slice(0, 32) }
     : {};
-  return { userId, password_version: await verify(context, caller, requester, userId, password, timeoutMs, shown) };
+  return { userId, password_version: await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown) };
 }
 
 /**
@@ -127,7 +127,7 @@ export async function verifyOwn(
  * @param shown an invitation whose secret the caller has, and the address that a gateway reports.
  * @throws MtError BAD_CREDENTIALS, with the same message and timing for an unknown user; TOO_MANY_ATTEMPTS.
  */
-export async function verify(
+export async function verifyPassword(
   { engine, state, passwords, clock, key }: ServerContext,
   { remote, fingerprint }: Caller,
   requester: Requester,
@@ -153,8 +153,8 @@ export async function verify(
   requireNotThrottled();
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
-  const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
-  if (await passwords.verify(password, stored, { asker, subject: userId })) {
+  const lane = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
+  if (await passwords.verify(password, stored, { lane, subject: userId })) {
     // Guesses that were sent together have all passed the first check.
     requireNotThrottled();
     return stored!.version;

@@ -13,7 +13,7 @@ import {
 /** The most addresses tracked. */
 const ADDRESSES_MAX = 65_536;
 
-export class Budget {
+export class AddressRateLimit {
   readonly #what: string;
   readonly #buckets: TokenBuckets;
 
@@ -67,10 +67,10 @@ export class ConcurrencyLimit {
 }
 
 export class AddressBudgets {
-  readonly accounts = new Budget('new accounts', ACCOUNTS_PER_ADDRESS);
-  readonly userLookups = new Budget('questions about user names', ACCOUNTS_PER_ADDRESS);
-  readonly dialBacks = new Budget('requests to be dialled', DIAL_BACKS_PER_ADDRESS);
-  readonly calls = new Budget('requests to be called', CALLS_PER_USER);
-  readonly clients = new Budget('new clients', CLIENTS_PER_ADDRESS);
+  readonly accounts = new AddressRateLimit('new accounts', ACCOUNTS_PER_ADDRESS);
+  readonly userLookups = new AddressRateLimit('questions about user names', ACCOUNTS_PER_ADDRESS);
+  readonly dialBacks = new AddressRateLimit('requests to be dialled', DIAL_BACKS_PER_ADDRESS);
+  readonly calls = new AddressRateLimit('requests to be called', CALLS_PER_USER);
+  readonly clients = new AddressRateLimit('new clients', CLIENTS_PER_ADDRESS);
   readonly streams = new ConcurrencyLimit('event streams', STREAMS);
 }

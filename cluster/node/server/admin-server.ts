@@ -11,10 +11,10 @@ import { hasOldRules } from '../../state/base/limits.ts';
 import type { CommandType, Payloads, ResultOf } from '../../state/log/types.ts';
 import type { Group } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
-import { everyGroup, everyUser } from '../../state/queries/admin-queries.ts';
+import { listGroupsForAdmin, listUsersForAdmin } from '../../state/queries/admin-queries.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { planRemoval, planSuspension, requireSuccessor } from '../../state/queries/offboarding.ts';
-import { storedOf } from '../../state/queries/store-queries.ts';
+import { storeStatusOf } from '../../state/queries/store-queries.ts';
 import { requireUser } from '../../state/rules/cluster/admin.ts';
 import { requireRules, resultOf } from './commands.ts';
 import { isServerIn } from './console.ts';
@@ -43,7 +43,7 @@ type Log = Pick<ServerContext, 'engine' | 'state'>;
 type Call = Pick<CallContext, 'timeoutMs'>;
 
 /** The cluster admin's lane in the password hashing queue, which otherwise has a lane per address. */
-const OPERATOR = 'operator';
+const ADMIN_LANE = 'operator';
 const STORE_CODE_TTL_MS = 3_600_000;
 
 export function adminHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
@@ -97,8 +97,8 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     },
     reset_second_factor: ({ user_id }, call) => withNewCode('reset_second_factor', user_id, call),
     login_code: ({ user_id }, call) => withNewCode('issue_login_code', user_id, call),
-    users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
-    groups: (page, call) => read(call, ({ state }) => everyGroup(state(), page)),
+    users: (page, call) => read(call, ({ state }) => listUsersForAdmin(state(), page, Date.now())),
+    groups: (page, call) => read(call, ({ state }) => listGroupsForAdmin(state(), page)),
     add_user: async (params, call) => {
       await proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
       return admit(params.user_id, call);
@@ -128,7 +128,7 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
       await change('admit_group', payload, call);
       return read(call, ({ state }) => {
         const group = requireGroup(state(), payload.group_id);
-        return { stored: storedOf(state(), group) ?? 'off' };
+        return { stored: storeStatusOf(state(), group) ?? 'off' };
       });
     },
     retire_store: async (payload, call) => {
@@ -157,7 +157,7 @@ async function withHash(
   { passwords, state }: ServerContext,
   { user_id, password, is_drawn }: Params<AdminApi, 'reset_password'>,
 ): Promise<Payloads['reset_password']> {
-  const hash = await passwords.hash(password, { asker: OPERATOR, subject: user_id });
+  const hash = await passwords.hash(password, { lane: ADMIN_LANE, subject: user_id });
   return { user_id, password: hash, ...(is_drawn && state().version >= RULES_SINCE.passwordResets && { is_drawn }) };
 }
 

@@ -12,7 +12,7 @@ import { listDeleted } from '../../state/queries/trash.ts';
 import { planUndo } from '../../state/queries/undo-plan.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
-import { reading } from './tree.ts';
+import { treeQueryHandler } from './tree.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);
@@ -21,20 +21,20 @@ async function read<R>(context: ServerContext, timeoutMs: number, query: () => R
 }
 
 export const browseHandlers: HandlerTable<keyof typeof browseReads | keyof typeof activityReads> = {
-  list_activity: reading(({ state }, actor, params) => listActivity(state(), actor, params)),
-  list_recent: reading(({ state }, actor) => listRecent(state(), actor)),
-  plan_undo: reading(({ state }, actor, params) => planUndo(state(), actor, params)),
+  list_activity: treeQueryHandler(({ state }, actor, params) => listActivity(state(), actor, params)),
+  list_recent: treeQueryHandler(({ state }, actor) => listRecent(state(), actor)),
+  plan_undo: treeQueryHandler(({ state }, actor, params) => planUndo(state(), actor, params)),
   browse: (context, { fingerprint }, request, { timeoutMs }) => {
     // A request may have a later release's order, and the order chooses a part of the SQL.
     const { session, ...params } = checkSchema(request, browseReads.browse.params, 'browse request');
     return read(context, timeoutMs, () =>
-      browse(context.state(), { fingerprint, session }, params, context.leases.missingPiecesOf),
+      browse(context.state(), { fingerprint, session }, params, context.leases.servablePiecesOf),
     );
   },
   directory_totals: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () => directoryTotals(context.state(), { fingerprint, session }, params)),
   list_deleted: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () =>
-      listDeleted(context.state(), { fingerprint, session }, params, context.leases.missingPiecesOf),
+      listDeleted(context.state(), { fingerprint, session }, params, context.leases.servablePiecesOf),
     ),
 };

@@ -45,7 +45,7 @@ export async function placeCall(
   if (!peers.some((peer) => peer.fingerprint === fingerprint)) throw notThere();
   // The tunnel leads to no other relay.
   const preferred = isTunnelled({ seen }) || calls.isTunnelled(fingerprint) ? server?.number : undefined;
-  const meeting = relays.meet(
+  const meeting = relays.arrangeMeeting(
     { call, user_id, between: [own, fingerprint] },
     key.signing,
     medianClock.nowMs(),

@@ -2,7 +2,7 @@
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireGroup } from '../../state/access/guards.ts';
-import { requireNoOperator, requireOperator, requireRole, seesPaths } from '../../state/access/operator.ts';
+import { requireNonOperator, requireOperator, requireOperatorRole, seesPaths } from '../../state/access/operator.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Actor } from '../../state/log/types.ts';
 import type { Session } from '../../state/model/records.ts';
@@ -15,7 +15,7 @@ import {
   roleOf,
 } from '../../state/queries/console-queries.ts';
 import {
-  planForgetting,
+  planComputerRetirement,
   planLeaving,
   planRemoval,
   planSuspension,
@@ -24,9 +24,9 @@ import {
 } from '../../state/queries/offboarding.ts';
 import type { IsServer } from '../../state/queries/receivers.ts';
 import { requireReporter } from '../../state/rules/cluster/audit.ts';
-import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { verdictOn } from './one-time-codes.ts';
+import { codeVerdictField } from './one-time-codes.ts';
 
 export function isServerIn({ reaches }: ServerContext): IsServer {
   return (session) => reaches.of(session)?.is_server === true;
@@ -69,7 +69,7 @@ const confirm: Handler<'operator_confirm'> = async (
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint };
   const { user } = requireOperator(context.state(), requester).daemon;
-  return proposeAs(context.engine, requester, 'operator_confirm', verdictOn(context, user.id, otp), { timeoutMs });
+  return proposeAs(context.engine, requester, 'operator_confirm', codeVerdictField(context, user.id, otp), { timeoutMs });
 };
 
 const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {
@@ -78,8 +78,8 @@ const resetPassword: Handler<'operator_reset_password'> = async (context, caller
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   // Nobody else may make the tracker hash a password.
-  if (!isAnswered(context, request)) requireOperator(context.state(), requester);
-  const password = await context.passwords.hash(params.password, { asker: caller.fingerprint, subject: user_id });
+  if (!hasStoredReply(context, request)) requireOperator(context.state(), requester);
+  const password = await context.passwords.hash(params.password, { lane: caller.fingerprint, subject: user_id });
   const payload = { user_id, password, login_code, ...(params.is_drawn && { is_drawn: true as const }) };
   return proposeAs(context.engine, requester, 'operator_reset_password', payload, { timeoutMs });
 };
@@ -113,7 +113,7 @@ export const operatorHandlers: HandlerTable<Method> = {
   operator_role: reading(({ state }, actor) => roleOf(state(), actor)),
   operator_health: async (context, { fingerprint }, { session }, { timeoutMs }) => {
     await context.engine.readBarrier(timeoutMs);
-    requireRole(context.state(), { fingerprint, session });
+    requireOperatorRole(context.state(), { fingerprint, session });
     return { server: (await context.server?.health?.get()) ?? null };
   },
   operator_people: reading(({ state, medianClock }, actor, params) =>
@@ -134,17 +134,17 @@ export const operatorHandlers: HandlerTable<Method> = {
     listAllLinks(state(), actor, params, medianClock.nowMs()),
   ),
   plan_suspension: planning((state, { user_id }, viewer) =>
-    planSuspension(state, requireNoOperator(state, user_id), viewer),
+    planSuspension(state, requireNonOperator(state, user_id), viewer),
   ),
   plan_forgetting: planning((state, params, viewer, { daemon }) => {
-    const user = params.user_id === daemon.user.id ? daemon.user : requireNoOperator(state, params.user_id);
-    return planForgetting(state, user, params, viewer);
+    const user = params.user_id === daemon.user.id ? daemon.user : requireNonOperator(state, params.user_id);
+    return planComputerRetirement(state, user, params, viewer);
   }),
   plan_leaving: planning((state, { group_id, user_id }, viewer) =>
     planLeaving(state, requireGroup(state, group_id), user_id, viewer),
   ),
   plan_removal: planning((state, { user_id, successor }, viewer) => {
-    const user = requireNoOperator(state, user_id);
+    const user = requireNonOperator(state, user_id);
     return planRemoval(state, user, requireSuccessor(state, user, successor), viewer);
   }),
   operator_confirm: confirm,

@@ -10,14 +10,14 @@ import type { State } from '../../state/model/state.ts';
 import type { OtherClock } from '../membership/cluster-status.ts';
 import type { LogClock } from '../membership/log-clock.ts';
 import type { MedianClock } from '../membership/median-clock.ts';
-import type { Calls } from '../presence/calls.ts';
+import type { CallForwarder } from '../presence/calls.ts';
 import type { Leases } from '../presence/leases.ts';
-import type { Reaches } from '../presence/reaches.ts';
+import type { ReachabilityCache } from '../presence/reaches.ts';
 import type { Relays } from '../presence/relays.ts';
 import type { Engine } from '../replication/engine.ts';
 import type { ClusterKey } from '../transport/tls.ts';
 import type { AddressBudgets } from './address-budgets.ts';
-import type { KeptGroups } from './kept-groups.ts';
+import type { KeeperNotifier } from './kept-groups.ts';
 import type { Passwords } from './passwords.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ServerHealth } from './server-health.ts';
@@ -33,9 +33,9 @@ export interface ServerContext {
   readonly clock: LogClock;
   readonly medianClock: MedianClock;
   readonly leases: Leases;
-  readonly reaches: Reaches;
-  readonly calls: Calls;
-  readonly keptGroups: KeptGroups;
+  readonly reaches: ReachabilityCache;
+  readonly calls: CallForwarder;
+  readonly keptGroups: KeeperNotifier;
   readonly relays: Relays;
   /** null unless `mt server` runs this tracker. */
   readonly server: {

@@ -79,7 +79,7 @@ export class DaemonServer {
   readonly #options: DaemonServerOptions;
   #isClosed = false;
   readonly #connections = new Set<DaemonConnection>();
-  readonly #turns = new FairCalls();
+  readonly #fairCalls = new FairCalls();
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
 
   constructor(options: DaemonServerOptions) {
@@ -117,7 +117,7 @@ export class DaemonServer {
       }),
       hello: hello(),
       helloSchema: daemonHelloSchema,
-      fairCalls: this.#turns,
+      fairCalls: this.#fairCalls,
     });
     this.#connections.add(connection);
     connection.ready.then(known, () => {});

@@ -25,9 +25,9 @@ export class FairQueue {
    * Queues `job` in the requester's lane, and returns its result.
    * @throws MtError OVERLOADED if the queue is full: the requester with the most jobs loses its newest.
    */
-  async run<T>(asker: string, job: () => Promise<T>): Promise<T> {
+  async run<T>(requester: string, job: () => Promise<T>): Promise<T> {
     if (this.#running < this.#atOnce) this.#running++;
-    else await this.#turn(asker); // the job that ended handed its place over
+    else await this.#turn(requester); // the job that ended handed its place over
     try {
       return await job();
     } finally {
@@ -35,16 +35,16 @@ export class FairQueue {
     }
   }
 
-  #turn(asker: string): Promise<void> {
+  #turn(requester: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting >= this.#waitingMax && !this.#makeRoom(asker)) return reject(full());
-      getOrInsert(this.#lanes, asker, () => []).push({ start: resolve, refuse: reject });
+      if (this.#waiting >= this.#waitingMax && !this.#evictForRequester(requester)) return reject(full());
+      getOrInsert(this.#lanes, requester, () => []).push({ start: resolve, refuse: reject });
       this.#waiting++;
     });
   }
 
-  #makeRoom(asker: string): boolean {
-    let longest: Waiting[] = this.#lanes.get(asker) ?? [];
+  #evictForRequester(requester: string): boolean {
+    let longest: Waiting[] = this.#lanes.get(requester) ?? [];
     const own = longest.length;
     for (const lane of this.#lanes.values()) if (lane.length > longest.length) longest = lane;
     if (longest.length <= own + 1) return false;
@@ -59,12 +59,12 @@ export class FairQueue {
       this.#running--;
       return;
     }
-    const [asker, lane] = turn;
-    this.#lanes.delete(asker);
+    const [requester, lane] = turn;
+    this.#lanes.delete(requester);
     const { start } = lane.shift()!;
     this.#waiting--;
     // Moves it to the end of the round.
-    if (lane.length > 0) this.#lanes.set(asker, lane);
+    if (lane.length > 0) this.#lanes.set(requester, lane);
     start();
   }
 }

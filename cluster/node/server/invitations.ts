@@ -1,38 +1,38 @@
 // Methods with the secret of an invitation. It is hashed here and then forgotten; the log gets only the hash.
 
-import { hashSecret } from '../../../codec/auth/invitation.ts';
+import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { similarUserExists } from '../../../codec/ids.ts';
+import { similarUserError } from '../../../codec/ids.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
-import { groupFieldsOf, isOver } from '../../state/access/open-invitations.ts';
+import { groupFieldsOf, isInvitationExhausted } from '../../state/access/open-invitations.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Invitation } from '../../state/model/records.ts';
 import type { State } from '../../state/model/state.ts';
-import { isIn, requireInvitation, requireUsable } from '../../state/rules/accounts/invitations.ts';
+import { hasJoinedAll, requireInvitation, requireUsableInvitation } from '../../state/rules/accounts/invitations.ts';
 import { storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
-import { similarUser, throughGateway, verify } from './accounts.ts';
+import { similarUser, gatewayLoginFields, verifyPassword } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { acceptLoginCode, describeLoginCode, logInByCode, loginCodeIn } from './login-codes.ts';
-import { adviseOldCaller, verdictOn } from './one-time-codes.ts';
+import { adviseOldCaller, codeVerdictField } from './one-time-codes.ts';
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
   await requireRules(context, 2, 'join', timeoutMs);
-  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
+  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const loginCode = loginCodeIn(context, params);
   if (loginCode) return logInByCode(context, caller, loginCode, params, timeoutMs);
   const invitation = find(context.state(), params);
   const user = context.state().users.get(user_id);
-  if (user === undefined || !isIn(invitation, user))
-    requireUsable(context.state(), invitation, context.medianClock.nowMs());
+  if (user === undefined || !hasJoinedAll(invitation, user))
+    requireUsableInvitation(context.state(), invitation, context.medianClock.nowMs());
   const login = { user_id, session: randomToken(), address, remote: caller.remote, ...browser };
   const ofInvitation = { invitation_id, secret_hash: hashOf(params) };
-  if (isAnswered(context.state(), params)) {
+  if (hasStoredReply(context.state(), params)) {
     // A retry after a lost response. The state machine repeats its reply, so the password need not be checked.
     const payload = { ...ofInvitation, ...login, password: null, password_version: 0 };
     return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
@@ -40,25 +40,25 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
   if (user === undefined) {
     context.budgets.accounts.take(caller.remote, Date.now());
     const similar = similarUser(context.state(), user_id);
-    if (similar !== null) throw similarUserExists(user_id, similar);
-    const password = await context.passwords.hash(params.password, { asker: caller.remote, subject: user_id });
+    if (similar !== null) throw similarUserError(user_id, similar);
+    const password = await context.passwords.hash(params.password, { lane: caller.remote, subject: user_id });
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
     return proposeAs(context.engine, requester, 'join', payload, { timeoutMs });
   }
   const shown = { invitation_id, ...visitor };
-  const verifying = verify(context, caller, requester, user_id, params.password, timeoutMs, shown);
+  const verifying = verifyPassword(context, caller, requester, user_id, params.password, timeoutMs, shown);
   const password_version = await verifying.catch(explain(user_id));
   const payload = {
     ...ofInvitation,
     ...login,
     password: null,
     password_version,
-    ...verdictOn(context, user_id, params.otp),
+    ...codeVerdictField(context, user_id, params.otp),
   };
   return proposeAs(context.engine, requester, 'join', payload, { timeoutMs }).catch(adviseOldCaller(caller));
 };
 
-function isAnswered({ clients }: State, { request }: { request: RequestId }): boolean {
+function hasStoredReply({ clients }: State, { request }: { request: RequestId }): boolean {
   return clients.get(request.client_id)?.replies.has(request.seq) ?? false;
 }
 
@@ -85,10 +85,10 @@ const accept: Handler<'accept_invitation'> = async (context, caller, params, { t
   const loginCode = loginCodeIn(context, params);
   if (loginCode) return acceptLoginCode(context, requester, loginCode);
   const state = context.state();
-  if (!isAnswered(state, params)) {
+  if (!hasStoredReply(state, params)) {
     const { user } = requireSession(state, requester).daemon;
     const invitation = find(state, params);
-    if (!isIn(invitation, user)) requireUsable(state, invitation, context.medianClock.nowMs());
+    if (!hasJoinedAll(invitation, user)) requireUsableInvitation(state, invitation, context.medianClock.nowMs());
   }
   const payload = { invitation_id, secret_hash: hashOf(params) };
   return proposeAs(context.engine, requester, 'accept_invitation', payload, { timeoutMs });
@@ -113,7 +113,7 @@ const open: Handler<'open_invitation'> = async (context, _caller, params, { time
     ...(group_names.length > 0 && { group_names }),
     user_id: maker.id,
     ...state.displayNames.field('user', maker.id),
-    is_over: isOver(invitation, context.clock.elapsedMs, context.medianClock.nowMs()),
+    is_over: isInvitationExhausted(invitation, context.clock.elapsedMs, context.medianClock.nowMs()),
   };
 };
 
@@ -123,7 +123,7 @@ interface Shown {
 }
 
 function hashOf({ invitation_id, secret }: Shown): Uint8Array<ArrayBuffer> {
-  return hashSecret({ id: invitation_id, secret });
+  return hashInvitationSecret({ id: invitation_id, secret });
 }
 
 /** Returns the invitation whose secret was presented. @throws MtError INVALID_INVITATION */

@@ -12,7 +12,7 @@ const QUIET_MS = 250;
 const GATHER_MS = 2;
 
 export type ChangedGroup = NonNullable<EventOf<TrackerApi, 'watch_session'>['changed_groups']>[number];
-type Hear = (groups: ChangedGroup[]) => void;
+type Listener = (groups: ChangedGroup[]) => void;
 
 /** The events in which a file was added, changed or removed, or lost a copy. */
 const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
@@ -27,13 +27,13 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'keeping_ended',
 ]);
 
-export class KeptGroups {
+export class KeeperNotifier {
   readonly #state: () => State;
-  readonly #listeners = new Map<string, Hear>();
+  readonly #listeners = new Map<string, Listener>();
   /** The changed file names by group; null if any file may be affected. */
   #changed = new Map<string, Set<string> | null>();
   #timer: NodeJS.Timeout | null = null;
-  #toldAtMs = Number.NEGATIVE_INFINITY;
+  #notifiedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(engine: Pick<Engine, 'watch'>, state: () => State) {
     this.#state = state;
@@ -43,10 +43,10 @@ export class KeptGroups {
   }
 
   /** Subscribes a daemon to changes of the groups that it keeps. @returns a function that unsubscribes. */
-  listen(fingerprint: string, hear: Hear): () => void {
-    this.#listeners.set(fingerprint, hear);
+  listen(fingerprint: string, listener: Listener): () => void {
+    this.#listeners.set(fingerprint, listener);
     return () => {
-      if (this.#listeners.get(fingerprint) === hear) this.#listeners.delete(fingerprint);
+      if (this.#listeners.get(fingerprint) === listener) this.#listeners.delete(fingerprint);
     };
   }
 
@@ -66,8 +66,8 @@ export class KeptGroups {
       this.#note(event as { group_id: string; file_name?: string });
     }
     if (this.#changed.size === 0 || this.#timer !== null) return;
-    const waitMs = Math.max(GATHER_MS, this.#toldAtMs + QUIET_MS - performance.now());
-    this.#timer = setTimeout(() => this.#tell(), waitMs).unref();
+    const waitMs = Math.max(GATHER_MS, this.#notifiedAtMs + QUIET_MS - performance.now());
+    this.#timer = setTimeout(() => this.#notify(), waitMs).unref();
   }
 
   #note({ group_id, file_name }: { readonly group_id: string; readonly file_name?: string }): void {
@@ -76,21 +76,21 @@ export class KeptGroups {
     this.#changed.set(group_id, isNamed ? names.add(file_name) : null);
   }
 
-  #tell(): void {
+  #notify(): void {
     this.#timer = null;
-    this.#toldAtMs = performance.now();
+    this.#notifiedAtMs = performance.now();
     const { groups, keepers } = this.#state();
-    const told = new Map<string, ChangedGroup[]>();
+    const byDaemon = new Map<string, ChangedGroup[]>();
     for (const [group_id, names] of this.#changed) {
       const group = groups.get(group_id);
       const changed = { group_id, file_names: names && [...names] };
       for (const { daemon } of group ? keepers.of(group) : []) {
-        const others = told.get(daemon.fingerprint);
+        const others = byDaemon.get(daemon.fingerprint);
         if (others) others.push(changed);
-        else if (this.#listeners.has(daemon.fingerprint)) told.set(daemon.fingerprint, [changed]);
+        else if (this.#listeners.has(daemon.fingerprint)) byDaemon.set(daemon.fingerprint, [changed]);
       }
     }
     this.#changed = new Map();
-    for (const [fingerprint, changed] of told) this.#listeners.get(fingerprint)!(changed);
+    for (const [fingerprint, changed] of byDaemon) this.#listeners.get(fingerprint)!(changed);
   }
 }

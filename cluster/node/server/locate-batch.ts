@@ -8,8 +8,8 @@ import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
 import { batchLocator } from '../../state/queries/batch-locator.ts';
-import type { Located } from '../../state/queries/locating.ts';
-import { noMissingPieces } from '../../state/queries/queries.ts';
+import type { LocatedFile } from '../../state/queries/locating.ts';
+import { allPiecesServable } from '../../state/queries/queries.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
@@ -30,9 +30,9 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
       context.state(),
       group,
       daemon,
-      leases.areSharesWhole ? noMissingPieces : leases.missingPiecesOf,
+      leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf,
     );
-    return answerBatch(context, caller, { grantee, items, locate });
+    return buildBatchResponse(context, caller, { grantee, items, locate });
   });
 };
 
@@ -46,10 +46,10 @@ interface Batch {
   readonly grantee: { user_id: string; fingerprint: string; group_id: string; epoch: number };
   readonly items: readonly Item[];
   /** Locates one item. @throws MtError NO_SUCH_FILE or NO_SEEDERS if the grantee cannot get it. */
-  readonly locate: (item: Item) => Located;
+  readonly locate: (item: Item) => LocatedFile;
 }
 
-export function answerBatch(context: ServerContext, caller: Caller, { grantee, items, locate }: Batch) {
+export function buildBatchResponse(context: ServerContext, caller: Caller, { grantee, items, locate }: Batch) {
   const piece_shifts = new Uint8Array(items.length);
   const granted: Uint8Array[] = [];
   const sources = new SourceTable(items.length);
@@ -81,7 +81,7 @@ export function answerBatch(context: ServerContext, caller: Caller, { grantee, i
 }
 
 /** Locates an item, or returns null unless the caller may fetch exactly that content under that name. */
-function locateOrNull(locate: Batch['locate'], item: Item): Located | null {
+function locateOrNull(locate: Batch['locate'], item: Item): LocatedFile | null {
   try {
     const located = locate(item);
     return Buffer.compare(located.file.manifest_hash, item.manifest_hash) === 0 ? located : null;

@@ -5,25 +5,25 @@ import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
   encodeInvitation,
   generateInvitation,
-  hashSecret,
+  hashInvitationSecret,
   invitationUrlOf,
-  loginCodeOfAnother,
+  loginCodeMismatchError,
 } from '../../../codec/auth/invitation.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
-import type { IssuedCode } from '../../../codec/cluster/admin-api.ts';
+import type { IssuedLoginCode } from '../../../codec/cluster/admin-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { HashedCode } from '../../../codec/tracker/factor-rpc.ts';
 import type { BrowserLogin } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
-import { findLoginCode, isUsable, requireLoginCode } from '../../state/access/second-factor.ts';
+import { findLoginCode, isLoginCodeUsable, requireLoginCode } from '../../state/access/second-factor.ts';
 import { fromHex, toHex } from '../../state/base/bytes.ts';
 import type { Actor } from '../../state/log/types.ts';
 import type { LoginCode } from '../../state/model/second-factors.ts';
 import { randomToken } from '../base/tokens.ts';
-import { throughGateway, verify } from './accounts.ts';
-import { isAnswered, proposeAs } from './commands.ts';
+import { gatewayLoginFields, verifyPassword } from './accounts.ts';
+import { hasStoredReply, proposeAs } from './commands.ts';
 import type { Caller, ServerContext } from './context.ts';
 import { adviseOldCaller } from './one-time-codes.ts';
 
@@ -40,7 +40,7 @@ export function loginCodeIn(
   { state }: ServerContext,
   { invitation_id: id, secret }: { readonly invitation_id: string; readonly secret: Uint8Array<ArrayBuffer> },
 ): LoginCode | undefined {
-  return findLoginCode(state(), id, toHex(hashSecret({ id, secret })));
+  return findLoginCode(state(), id, toHex(hashInvitationSecret({ id, secret })));
 }
 
 /** Handles `join` with a login code. */
@@ -53,14 +53,14 @@ export async function logInByCode(
 ) {
   const { request, user_id, password, address } = params;
   const { id, secretHash } = code.terms;
-  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
+  const { browser, visitor } = await gatewayLoginFields(context, params, timeoutMs);
   const requester = { request, session: null, fingerprint: caller.fingerprint };
   // A retry finds the code spent. The state machine repeats its first reply, so nothing needs to be checked.
   let password_version = 0;
-  if (!isAnswered(context, request)) {
+  if (!hasStoredReply(context, request)) {
     requireLoginCode(context.state(), code, user_id, context.clock.elapsedMs, context.medianClock.nowMs());
     const shown = { invitation_id: id, ...visitor };
-    password_version = await verify(context, caller, requester, user_id, password, timeoutMs, shown).catch(
+    password_version = await verifyPassword(context, caller, requester, user_id, password, timeoutMs, shown).catch(
       explainWrongPassword,
     );
   }
@@ -81,18 +81,18 @@ export async function logInByCode(
 
 /** Handles `open_invitation` with a login code. */
 export function describeLoginCode({ state, clock, medianClock }: ServerContext, code: LoginCode) {
-  const is_over = !isUsable(state(), code, clock.elapsedMs, medianClock.nowMs());
+  const is_over = !isLoginCodeUsable(state(), code, clock.elapsedMs, medianClock.nowMs());
   return { group_id: null, user_id: code.terms.user.id, is_over, is_login_code: true };
 }
 
 /** Handles `accept_invitation` with a login code. The caller is already logged in, as when `mt join` is run twice. */
 export function acceptLoginCode({ state }: ServerContext, actor: Actor, code: LoginCode) {
-  if (requireSession(state(), actor).daemon.user !== code.terms.user) throw loginCodeOfAnother(code.terms.user.id);
+  if (requireSession(state(), actor).daemon.user !== code.terms.user) throw loginCodeMismatchError(code.terms.user.id);
   return { group_id: null };
 }
 
 /** Generates a login code, and returns its hashed form for the log and its text for the user. */
-export function generateLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedCode } {
+export function generateLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedLoginCode } {
   const generated = generateInvitation();
   const rank = ({ host }: Address): number => (isLoopback(host) ? 1 : 0);
   const addresses = members().map(({ address }) => address);
@@ -100,7 +100,7 @@ export function generateLoginCode({ state, members, key }: ServerContext): { has
   const code = encodeInvitation({ ...generated, trackers, fingerprint: fingerprintOf(key.signing) });
   const { url } = state().gateway;
   return {
-    hashed: { id: generated.id, secret_hash: hashSecret(generated) },
+    hashed: { id: generated.id, secret_hash: hashInvitationSecret(generated) },
     issued: { code, url: url && invitationUrlOf(url, code) },
   };
 }

@@ -12,7 +12,7 @@ import type { Caller, ServerContext } from './context.ts';
  * Checks a typed code, and returns the log entry's `code` field, which is absent without a code or an authenticator.
  * Call it after a read barrier.
  */
-export function verdictOn(
+export function codeVerdictField(
   { state, medianClock }: ServerContext,
   userId: string,
   typed: string | undefined,

@@ -23,9 +23,9 @@ interface Job {
   readonly cost: { readonly n: number; readonly r: number; readonly p: number };
 }
 
-interface Question {
+interface HashRequest {
   /** The requesting address or known device, which selects the queue's lane. */
-  readonly asker: string;
+  readonly lane: string;
   /** The user or link whose password it is. */
   readonly subject: string;
 }
@@ -38,10 +38,10 @@ export class Passwords {
   readonly #verifying = new Map<string, Promise<boolean>>();
 
   /** Hashes a password with a new salt. @throws MtError OVERLOADED if the queue is full. */
-  hash(password: string, { asker, subject }: Question): Promise<PasswordHash> {
-    return shared(this.#hashing, [asker, subject, password], async () => {
+  hash(password: string, { lane, subject }: HashRequest): Promise<PasswordHash> {
+    return shared(this.#hashing, [lane, subject, password], async () => {
       const salt = randomBytes(SALT_SIZE);
-      const hash = Uint8Array.from(await this.#queue.run(asker, () => derive({ password, salt, cost: COST })));
+      const hash = Uint8Array.from(await this.#queue.run(lane, () => derive({ password, salt, cost: COST })));
       return { ...COST, salt, hash };
     });
   }
@@ -51,11 +51,11 @@ export class Passwords {
    * @param stored null for an unknown user, which gives false after the same work.
    * @throws MtError OVERLOADED
    */
-  verify(password: string, stored: PasswordHash | null, { asker, subject }: Question): Promise<boolean> {
+  verify(password: string, stored: PasswordHash | null, { lane, subject }: HashRequest): Promise<boolean> {
     const { n, r, p, salt, hash } = stored ?? this.#nobody;
-    return shared(this.#verifying, [asker, subject, password, Buffer.from(hash).toString('hex')], async () => {
+    return shared(this.#verifying, [lane, subject, password, Buffer.from(hash).toString('hex')], async () => {
       for (const form of new Set([password, password.normalize('NFC'), password.normalize('NFD')])) {
-        const derived = await this.#queue.run(asker, () => derive({ password: form, salt, cost: { n, r, p } }));
+        const derived = await this.#queue.run(lane, () => derive({ password: form, salt, cost: { n, r, p } }));
         if (timingSafeEqual(derived, hash) && stored !== null) return true;
       }
       return false;

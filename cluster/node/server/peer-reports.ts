@@ -2,13 +2,13 @@
 // ignored. A report goes into the log for people to read and has no other effect, so a false one harms nobody.
 import { LRUCache } from 'lru-cache';
 import { REPORTS_PER_USER } from '../base/settings.ts';
-import { Budget } from './address-budgets.ts';
+import { AddressRateLimit } from './address-budgets.ts';
 
 /** Reports remembered for deduplication. The oldest is evicted. */
 const REMEMBERED_MAX = 10_000;
 
 export class PeerReports {
-  readonly #budget = new Budget('reports', REPORTS_PER_USER);
+  readonly #budget = new AddressRateLimit('reports', REPORTS_PER_USER);
   readonly #seen = new LRUCache<string, true>({ max: REMEMBERED_MAX });
   #count = 0;
 

@@ -1,6 +1,6 @@
 // Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, and reports of banned peers.
 import { requireSession } from '../../state/access/guards.ts';
-import { isSharer, mayUse, standingOfBearer } from '../../state/lookups.ts';
+import { isSharer, mayUseGroup, ticketBearerStatus } from '../../state/lookups.ts';
 import { findFile } from '../../state/queries/locating.ts';
 import type { Handler, HandlerTable } from './context.ts';
 
@@ -14,7 +14,7 @@ const checkBearers: Handler<'check_holders'> = async (
   const state = context.state();
   requireSession(state, { fingerprint, session });
   const standings = holders.map((bearer) =>
-    mayUse(state, bearer.group_id, { fingerprint, session }) ? standingOfBearer(state, bearer) : 'left',
+    mayUseGroup(state, bearer.group_id, { fingerprint, session }) ? ticketBearerStatus(state, bearer) : 'left',
   );
   return { standings };
 };

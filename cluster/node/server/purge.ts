@@ -3,9 +3,9 @@ import type { purgeReads } from '../../../codec/tracker/purge-rpc.ts';
 import { checkPurged } from '../../state/queries/purge-plan.ts';
 import { previewPurge } from '../../state/rules/groups/purge.ts';
 import type { HandlerTable } from './context.ts';
-import { reading } from './tree.ts';
+import { treeQueryHandler } from './tree.ts';
 
 export const purgeHandlers: HandlerTable<keyof typeof purgeReads> = {
-  preview_purge: reading(({ state }, actor, params) => previewPurge(state(), actor, params)),
-  check_purged: reading(({ state }, actor, params) => checkPurged(state(), actor, params)),
+  preview_purge: treeQueryHandler(({ state }, actor, params) => previewPurge(state(), actor, params)),
+  check_purged: treeQueryHandler(({ state }, actor, params) => checkPurged(state(), actor, params)),
 };

@@ -8,7 +8,7 @@ import { timeSliced } from '../../../codec/time-slices.ts';
 import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import type { peopleReads } from '../../../codec/tracker/people-rpc.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
-import { type Columns, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
+import { type Columns, packColumns, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import type { CallContext } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import type { Actor, Reader } from '../../state/log/types.ts';
@@ -17,7 +17,7 @@ import type { State } from '../../state/model/state.ts';
 import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
-import { fileMeant, locateFile } from '../../state/queries/locating.ts';
+import { resolveVersion, locateFile } from '../../state/queries/locating.ts';
 import { findDisplayName, listColleagues, listOwnGroups } from '../../state/queries/people-queries.ts';
 import {
   listFiles,
@@ -28,8 +28,8 @@ import {
   listRequests,
   listSeeders,
   listSessions,
-  type MissingPiecesOf,
-  noMissingPieces,
+  type ServablePiecesOf,
+  allPiecesServable,
 } from '../../state/queries/queries.ts';
 import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
@@ -70,32 +70,32 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
   };
   const openOf = (session: string) =>
     caller.version() < PROTOCOL_SINCE.reach ? {} : { open: context.reaches.of(session)?.open ?? null };
-  return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.missingPiecesOf, openOf);
+  return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.servablePiecesOf, openOf);
 };
 
 /** Like `reading`, for queries that also need the damaged copies reported by heartbeats. */
 function counting<P, R>(
-  query: (state: State, actor: Actor, params: P, missingPiecesOf: MissingPiecesOf, damagedIn: DamagedIn) => R,
+  query: (state: State, actor: Actor, params: P, servablePiecesOf: ServablePiecesOf, damagedIn: DamagedIn) => R,
 ): Read<P & { session: string }, R> {
   return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
     const { leases } = context;
-    const missingPiecesOf = leases.areSharesWhole ? noMissingPieces : leases.missingPiecesOf;
-    return timeSliced(() => query(context.state(), actorOf(caller, params), params, missingPiecesOf, leases.damagedIn));
+    const servablePiecesOf = leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf;
+    return timeSliced(() => query(context.state(), actorOf(caller, params), params, servablePiecesOf, leases.damagedIn));
   };
 }
 
 /** Converts a listing from columns to rows, unless the daemon requested columns. */
-function asAsked<F extends string, P, R extends object>(
+function inRequestedLayout<F extends string, P, R extends object>(
   field: F,
   list: Read<P, { columns: Columns<R>; next: string | null }>,
 ): Read<P, Record<F, R[]> & { columns?: Columns<R>; next: string | null }> {
   return async (context, caller, params, call) => {
     const { columns, next } = await list(context, caller, params, call);
-    const isAsked = (params as { columns?: boolean }).columns === true;
-    const rows = { [field]: isAsked ? [] : toRows(columns) } as Record<F, R[]>;
-    const sent = caller.version() < PROTOCOL_SINCE.packedColumns ? columns : pack(columns);
-    return { ...rows, next, ...(isAsked && { columns: sent }) };
+    const wantsColumns = (params as { columns?: boolean }).columns === true;
+    const rows = { [field]: wantsColumns ? [] : toRows(columns) } as Record<F, R[]>;
+    const sent = caller.version() < PROTOCOL_SINCE.packedColumns ? columns : packColumns(columns);
+    return { ...rows, next, ...(wantsColumns && { columns: sent }) };
   };
 }
 
@@ -111,7 +111,7 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
     state,
     actorOf(caller, params),
     params,
-    context.leases.missingPiecesOf,
+    context.leases.servablePiecesOf,
   );
   const { group_id, file_name } = params;
   const { manifest_hash } = file;
@@ -132,7 +132,7 @@ export function ticketFor({ medianClock, key }: ServerContext, grant: Omit<Ticke
 const manifest: Handler<'get_manifest'> = async (context, caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
-  const file = fileMeant(state, requireSession(state, actorOf(caller, params)).daemon, params);
+  const file = resolveVersion(state, requireSession(state, actorOf(caller, params)).daemon, params);
   return { manifest: Uint8Array.from(state.manifests.of(file)) };
 };
 
@@ -147,16 +147,16 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   const info = requireSessionInfo(context.state(), actor);
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
-  const told = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
+  const details = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
   const pace = caller.version() < PROTOCOL_SINCE.loadControl ? 1 : context.leases.pace;
   caller.setPace(pace);
-  if (online) context.leases.heartbeat(session, epoch, told, performance.now(), pace);
-  const answer = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
-  if (!reach) return answer;
+  if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);
+  const response = { online, now: context.medianClock.nowMs(), ...(pace > 1 && { pace }) };
+  if (!reach) return response;
   if (online) context.reaches.heartbeat(session, reach, performance.now());
   const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
   const ofServer = context.server && { tunnel: context.server.hasTunnel ? context.state().gateway.url : null };
-  return { ...answer, ...ofServer, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
+  return { ...response, ...ofServer, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
 };
 
 type ReadMethod =
@@ -194,10 +194,10 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   list_requests: reading(listRequests),
   list_own_requests: reading(listOwnRequests),
   list_invitations: reading(listInvitations),
-  list_files: asAsked('files', counting(listFiles)),
-  list_removed: asAsked('files', counting(listRemoved)),
+  list_files: inRequestedLayout('files', counting(listFiles)),
+  list_removed: inRequestedLayout('files', counting(listRemoved)),
   list_versions: counting(listVersions),
-  list_contents: asAsked('contents', contents),
+  list_contents: inRequestedLayout('contents', contents),
   list_only_here: counting(listOnlyHere),
   overview: counting(overview),
   count_copies: counting(countCopies),

@@ -7,15 +7,15 @@ import type { State } from '../../state/model/state.ts';
 import type { TreeSnapshot } from '../../state/model/tree-records.ts';
 import { SnapshotSummary } from '../../state/queries/snapshot-summary.ts';
 import { listDifferences, requireSnapshot, resolveMoment } from '../../state/queries/timeline-queries.ts';
-import { syncedGroup } from '../../state/queries/tree-queries.ts';
+import { requireSyncedGroup } from '../../state/queries/tree-queries.ts';
 import { listSnapshotEntries } from '../../state/rules/files/tree-snapshots.ts';
 import type { Handler, HandlerTable } from './context.ts';
-import { reading, withTimesFor } from './tree.ts';
+import { treeQueryHandler, withCompatibleTimes } from './tree.ts';
 
 /** Paths read per event loop turn: a few milliseconds. */
 const SLICE_PATHS = 2_000;
 /** How long a call waits before it responds "not yet". A daemon tries another tracker after 3 s. */
-const ANSWER_MS_MAX = 1_500;
+const RESPONSE_MS_MAX = 1_500;
 /** A finished read that nobody collects this soon is out of date. */
 const COLLECT_MS_MAX = 1_000;
 
@@ -44,8 +44,8 @@ async function summarize(state: () => State, snapshot: TreeSnapshot): Promise<Sn
   };
 }
 
-const findSnapshot = reading(({ state }, actor, { group_id, name }: { group_id: string; name: string }) =>
-  requireSnapshot(syncedGroup(state(), actor, group_id), name),
+const findSnapshot = treeQueryHandler(({ state }, actor, { group_id, name }: { group_id: string; name: string }) =>
+  requireSnapshot(requireSyncedGroup(state(), actor, group_id), name),
 );
 
 const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, params, call) => {
@@ -55,7 +55,7 @@ const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, p
   const forget = (): void => void (reads.get(snapshot) === read && reads.delete(snapshot));
   reads.set(snapshot, read);
   if (!running) read.then(() => sleep(COLLECT_MS_MAX, null, { ref: false })).then(forget, forget);
-  const row = await Promise.race([read, sleep(ANSWER_MS_MAX, null, { ref: false })]);
+  const row = await Promise.race([read, sleep(RESPONSE_MS_MAX, null, { ref: false })]);
   if (row === null) return { snapshot: null };
   forget();
   // A snapshot that was removed meanwhile no longer pinned what was read.
@@ -63,17 +63,17 @@ const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, p
 };
 
 export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
-  resolve_moment: reading(({ state, medianClock }, actor, params) =>
+  resolve_moment: treeQueryHandler(({ state, medianClock }, actor, params) =>
     resolveMoment(state(), actor, params, medianClock.nowMs()),
   ),
-  list_differences: reading(({ state }, actor, params) => listDifferences(state(), actor, params)),
-  list_snapshot_names: reading(({ state }, actor, { group_id }) => ({
-    names: syncedGroup(state(), actor, group_id).tree?.snapshots.map(({ name }) => name) ?? [],
+  list_differences: treeQueryHandler(({ state }, actor, params) => listDifferences(state(), actor, params)),
+  list_snapshot_names: treeQueryHandler(({ state }, actor, { group_id }) => ({
+    names: requireSyncedGroup(state(), actor, group_id).tree?.snapshots.map(({ name }) => name) ?? [],
   })),
   describe_snapshot: describeSnapshot,
   list_snapshot_entries: async (context, caller, params, call) => {
-    const read = reading(({ state }, actor) => listSnapshotEntries(state(), actor, params));
+    const read = treeQueryHandler(({ state }, actor) => listSnapshotEntries(state(), actor, params));
     const page = await read(context, caller, params, call);
-    return { ...page, entries: withTimesFor(caller, page.entries) };
+    return { ...page, entries: withCompatibleTimes(caller, page.entries) };
   },
 };

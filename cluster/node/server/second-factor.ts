@@ -5,10 +5,10 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import { factorStatusOf } from '../../state/access/second-factor.ts';
 import { wrongAppCode } from '../../state/rules/accounts/factor-checks.ts';
-import { verifyOwn } from './accounts.ts';
-import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import { verifyOwnPassword } from './accounts.ts';
+import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
-import { verdictOn } from './one-time-codes.ts';
+import { codeVerdictField } from './one-time-codes.ts';
 
 const status: Handler<'second_factor_status'> = async (context, { fingerprint }, { session }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
@@ -20,11 +20,11 @@ const turnOn: Handler<'second_factor_on'> = async (context, caller, params, { ti
   const { request, session, password, secret, recovery_hashes } = params;
   await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
+  const { userId, password_version } = await verifyOwnPassword(context, caller, requester, password, timeoutMs);
   // The first code proves that the app has the secret and a usable clock. A retry's code may have expired.
   const step = stepOfCode(secret, params.code, context.medianClock.nowMs());
-  if (step === null && !isAnswered(context, request)) throw wrongAppCode("The new app's code");
-  const ofOldApp = verdictOn(context, userId, params.otp);
+  if (step === null && !hasStoredReply(context, request)) throw wrongAppCode("The new app's code");
+  const ofOldApp = codeVerdictField(context, userId, params.otp);
   const payload = { password_version, secret, step: step ?? 0, recovery_hashes, ...ofOldApp };
   return proposeAs(context.engine, requester, 'second_factor_on', payload, { timeoutMs });
 };
@@ -33,8 +33,8 @@ const turnOff: Handler<'second_factor_off'> = async (context, caller, params, { 
   const { request, session, password, otp } = params;
   await requireRules(context, RULES_SINCE.secondFactor, 'A second factor', timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
-  const { userId, password_version } = await verifyOwn(context, caller, requester, password, timeoutMs);
-  const payload = { password_version, ...verdictOn(context, userId, otp) };
+  const { userId, password_version } = await verifyOwnPassword(context, caller, requester, password, timeoutMs);
+  const payload = { password_version, ...codeVerdictField(context, userId, otp) };
   return proposeAs(context.engine, requester, 'second_factor_off', payload, { timeoutMs });
 };
 

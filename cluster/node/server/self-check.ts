@@ -14,7 +14,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
-import { answersSmallPackets, LARGE_LOST } from '../../../codec/service/large-packets.ts';
+import { respondsToSmallPackets, LARGE_LOST } from '../../../codec/service/large-packets.ts';
 import type { DialVerdict } from '../../../codec/tracker/tracker-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
@@ -107,7 +107,7 @@ function dial({ host, port }: Address, fingerprint: string): Promise<Verdict> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, minVersion: 'TLSv1.3', rejectUnauthorized: false });
     const timer = setTimeout(async () => {
-      const isLossy = isConnected && (await answersSmallPackets({ host, port }));
+      const isLossy = isConnected && (await respondsToSmallPackets({ host, port }));
       end({ verdict: 'unreachable', why: isLossy ? LARGE_LOST : 'no answer: a firewall?' });
     }, DIAL_MS_MAX);
     const end = (verdict: Verdict): void => {

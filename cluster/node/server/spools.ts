@@ -14,13 +14,13 @@ import {
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import type { Payloads } from '../../state/log/types.ts';
-import { isMember, mayUse, standingOfBearer } from '../../state/lookups.ts';
+import { isMember, mayUseGroup, ticketBearerStatus } from '../../state/lookups.ts';
 import { addressOf } from '../../state/model/records.ts';
 import { findLink } from '../../state/queries/link-queries.ts';
 import { syncedGroups } from '../../state/queries/receivers.ts';
 import { checkSpooled, listSpoolClaims, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
-import { isAnswered, proposeAs, requireMember, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Handler, ServerContext } from './context.ts';
 import { requireUnlocked } from './links.ts';
 import { ticketFor } from './reads.ts';
@@ -29,10 +29,10 @@ import { withReach } from './with-reach.ts';
 
 const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
   const { manifest: bytes, as_of, expect_sha1, ...put } = params;
-  const { content, manifest } = attach(bytes);
+  const { content, manifest } = decodeUploadManifest(bytes);
   await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
-  if (!isAnswered(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
+  if (!hasStoredReply(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
   const requester = { request, session, fingerprint: caller.fingerprint };
   const seen = { ...(as_of !== undefined && { as_of }), ...(expect_sha1 !== undefined && { expect_sha1 }) };
   const payload = { ...put, ...content, ...(hasUploadNames(context) && seen) };
@@ -41,9 +41,9 @@ const upload: Handler<'upload'> = async (context, caller, { request, session, ..
 
 const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, pass, name, address, mtime_ms } = params;
-  const { content, manifest } = attach(params.manifest);
+  const { content, manifest } = decodeUploadManifest(params.manifest);
   await context.engine.readBarrier(timeoutMs);
-  if (!isAnswered(context, request)) requireUnlocked(context, pass);
+  if (!hasStoredReply(context, request)) requireUnlocked(context, pass);
   await requireRules(context, RULES_SINCE.gateway, 'An upload', timeoutMs);
   const date = mtime_ms !== undefined && hasUploadNames(context) && { mtime_ms };
   const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content, ...date };
@@ -56,7 +56,7 @@ function hasUploadNames({ state }: ServerContext): boolean {
   return state().version >= RULES_SINCE.uploadNames;
 }
 
-export function attach(bytes: Uint8Array) {
+export function decodeUploadManifest(bytes: Uint8Array) {
   const { size, sha1, pieceSize: piece_size, pieceCount: piece_count, treeSize } = decodeManifest(bytes);
   if (treeSize !== undefined) throw new MtError('INVALID_ARGUMENT', 'An upload is one file');
   const hash = manifestHash(bytes);
@@ -147,7 +147,7 @@ const checkBearers: Handler<'spool_check_holders'> = async (context, { fingerpri
     return group !== undefined && spools.some(({ daemon }) => mayReachMembers(state, group, daemon));
   };
   const groups = new Set([...new Set(holders.map(({ group_id }) => group_id))].filter(isReached));
-  const standings = holders.map((bearer) => (groups.has(bearer.group_id) ? standingOfBearer(state, bearer) : 'left'));
+  const standings = holders.map((bearer) => (groups.has(bearer.group_id) ? ticketBearerStatus(state, bearer) : 'left'));
   return { standings };
 };
 
@@ -160,7 +160,7 @@ const checkSenders: Handler<'check_senders'> = async (context, _caller, { sender
     }
     const { fingerprint, group_id } = sender;
     const session = state.sessionsByFingerprint.get(fingerprint);
-    if (session?.gateway?.kind !== 'browser' || !mayUse(state, group_id, { fingerprint, session: session.id }))
+    if (session?.gateway?.kind !== 'browser' || !mayUseGroup(state, group_id, { fingerprint, session: session.id }))
       return false;
     return state.groups.get(group_id)!.members.get(session.daemon.user.id)?.isReader === false;
   });

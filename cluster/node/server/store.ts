@@ -1,22 +1,22 @@
 // The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the hash.
 
-import { hashSecret } from '../../../codec/auth/invitation.ts';
+import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { toHex } from '../../state/base/bytes.ts';
-import { mayUse } from '../../state/lookups.ts';
+import { mayUseGroup } from '../../state/lookups.ts';
 import { storeCopiesIn } from '../../state/queries/computer-queries.ts';
 import { invalidStoreCode, storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
-import { isAnswered, proposeAs, requireRules } from './commands.ts';
+import { hasStoredReply, proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 
 const storeLogin: Handler<'store_login'> = async (context, { fingerprint }, params, { timeoutMs }) => {
   const { request, invitation_id, secret, address } = params;
   await requireRules(context, RULES_SINCE.store, 'The store', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
-  const secret_hash = hashSecret({ id: invitation_id, secret });
+  const secret_hash = hashInvitationSecret({ id: invitation_id, secret });
   // A stranger's guesses stay out of the log.
-  if (!isAnswered(context, request) && !storeWithCode(context.state(), invitation_id, toHex(secret_hash)))
+  if (!hasStoredReply(context, request) && !storeWithCode(context.state(), invitation_id, toHex(secret_hash)))
     throw invalidStoreCode();
   const payload = { invitation_id, secret_hash, session: randomToken(), address };
   return proposeAs(context.engine, { request, session: null, fingerprint }, 'store_login', payload, { timeoutMs });
@@ -29,7 +29,7 @@ const storeGroup: Handler<'store_group'> = async (context, { fingerprint }, para
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const requester = { request, session, fingerprint };
-  const isEnding = !payload.on && mayUse(state, payload.group_id, requester);
+  const isEnding = !payload.on && mayUseGroup(state, payload.group_id, requester);
   const copies = isEnding ? storeCopiesIn(state, [state.groups.get(payload.group_id)!]) : {};
   return { ...(await proposeAs(context.engine, requester, 'store_group', payload, { timeoutMs })), ...copies };
 };

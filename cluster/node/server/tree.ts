@@ -13,7 +13,7 @@ import type { Actor } from '../../state/log/types.ts';
 import { samplesWith } from '../../state/model/state.ts';
 import { listPast } from '../../state/queries/past-listing.ts';
 import { locateHolders } from '../../state/queries/proof-queries.ts';
-import { leftOf } from '../../state/queries/queries.ts';
+import { remainingPiecesOf } from '../../state/queries/queries.ts';
 import { changes, checkContents, checkFolder, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
 import { needsCopy } from '../../state/tree/holding.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
@@ -45,8 +45,8 @@ const commit: Handler<'commit'> = async (
   const steps = context.state().version < RULES_SINCE.stepPublisher ? stepsBeforeRules5(params.steps) : params.steps;
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
   if (replaced && context.state().version < RULES_SINCE.liveLinks) await context.engine.readBarrier(timeoutMs);
-  const told = context.state().version >= RULES_SINCE.liveLinks && { replaced };
-  const payload = payloadOfCommit({ ...params, ...told, steps, evict: withoutDamaged(context, caller, params) });
+  const replacedField = context.state().version >= RULES_SINCE.liveLinks && { replaced };
+  const payload = payloadOfCommit({ ...params, ...replacedField, steps, evict: withoutDamaged(context, caller, params) });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
   const requester = { request, session, fingerprint: caller.fingerprint };
@@ -71,7 +71,7 @@ function withoutDamaged(
   return evict.map(({ hash, others }) => {
     const files = [...samplesWith(state(), group, toHex(hash))];
     const shares = files.flatMap((file) =>
-      file.sharers.values().filter((share) => leftOf(file, share, leases.missingPiecesOf) !== null),
+      file.sharers.values().filter((share) => remainingPiecesOf(file, share, leases.servablePiecesOf) !== null),
     );
     const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
     damaged.delete(fingerprint);
@@ -80,7 +80,7 @@ function withoutDamaged(
   });
 }
 
-export function reading<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
+export function treeQueryHandler<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
   return async (
     context: ServerContext,
     { fingerprint }: Caller,
@@ -94,14 +94,14 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
 }
 
 /** Clamps modification times before 1970 to 0 for older daemons, which refuse them. */
-export function withTimesFor<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
+export function withCompatibleTimes<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
   if (caller.version() >= PROTOCOL_SINCE.freshProof) return rows;
   return rows.map((row) => (row.mtime_ms !== null && row.mtime_ms < 0 ? { ...row, mtime_ms: 0 } : row));
 }
 
 const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
   await requireRules(context, RULES_SINCE.freshProof, 'Freeing space', call.timeoutMs);
-  const located = await reading(({ state }, actor) => locateHolders(state(), actor, params))(
+  const located = await treeQueryHandler(({ state }, actor) => locateHolders(state(), actor, params))(
     context,
     caller,
     params,
@@ -130,17 +130,17 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,
   changes: async (context, caller, params, call) => {
-    const read = reading(({ state }, actor) => changes(state(), actor, params));
+    const read = treeQueryHandler(({ state }, actor) => changes(state(), actor, params));
     const page = await read(context, caller, params, call);
-    return { epoch: context.epoch, ...page, changes: withTimesFor(caller, page.changes) };
+    return { epoch: context.epoch, ...page, changes: withCompatibleTimes(caller, page.changes) };
   },
-  check_folder: reading(({ state }, actor, params) => checkFolder(state(), actor, params)),
-  check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
-  list_past: reading(({ state }, actor, params) => listPast(state(), actor, params)),
-  check_contents: reading(({ state, leases }, actor, params) =>
-    checkContents(state(), actor, params, leases.missingPiecesOf),
+  check_folder: treeQueryHandler(({ state }, actor, params) => checkFolder(state(), actor, params)),
+  check_past: treeQueryHandler(({ state }, actor, params) => checkPast(state(), actor, params)),
+  list_past: treeQueryHandler(({ state }, actor, params) => listPast(state(), actor, params)),
+  check_contents: treeQueryHandler(({ state, leases }, actor, params) =>
+    checkContents(state(), actor, params, leases.servablePiecesOf),
   ),
-  list_devices: reading(({ state, medianClock }, actor, params) =>
+  list_devices: treeQueryHandler(({ state, medianClock }, actor, params) =>
     listDevices(state(), actor, params, medianClock.nowMs()),
   ),
   watch_tree: watchTree,

@@ -84,12 +84,12 @@ class FileStream implements FileWatcher {
       if (this.#fresh) this.#sendAll();
       else this.#sendChanges();
     } catch (error) {
-      if (this.#hasBegun && isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP')) this.#sayRemoved();
+      if (this.#hasBegun && isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP')) this.#sendRemoved();
       else this.#end(error as MtError);
     }
   }
 
-  #sayRemoved(): void {
+  #sendRemoved(): void {
     this.#emit({ index: this.#context.state().index, reset: false, up: [], down: [], removed: true });
     this.#end(null);
   }
@@ -98,7 +98,7 @@ class FileStream implements FileWatcher {
     this.#fresh = false;
     this.#changed = new Map();
     const state = this.#context.state();
-    const { peers } = locateFile(state, this.#actor, this, this.#context.leases.missingPiecesOf);
+    const { peers } = locateFile(state, this.#actor, this, this.#context.leases.servablePiecesOf);
     this.#hasBegun = true;
     this.#known.clear();
     for (const peer of peers) this.#known.set(peer.fingerprint, peer.user_id);
@@ -115,7 +115,7 @@ class FileStream implements FileWatcher {
     const state = this.#context.state();
     const { index } = state;
     const own = requireSessionInfo(state, this.#actor);
-    if (this.#removed) return this.#sayRemoved();
+    if (this.#removed) return this.#sendRemoved();
     if (!isMember(state, this.group_id, own.user_id)) {
       throw new MtError('NOT_MEMBER', `You are no longer a member of "${this.group_id}"`);
     }
@@ -130,7 +130,7 @@ class FileStream implements FileWatcher {
     for (const [fingerprint, user_id] of this.#changed) {
       const { group_id, file_name } = this;
       const key = { group_id, file_name, user_id, fingerprint };
-      const peer = peerOf(state, key, this.#context.leases.missingPiecesOf);
+      const peer = peerOf(state, key, this.#context.leases.servablePiecesOf);
       if (peer) {
         up.push(peer);
         this.#known.set(fingerprint, user_id);

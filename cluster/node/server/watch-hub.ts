@@ -88,22 +88,22 @@ export class WatchHub {
 
   /** Notifies all session streams that the cluster's trackers have changed. */
   membersChanged(): void {
-    this.#tell(this.#byUser.all(), (watcher) => watcher.membersChanged());
+    this.#notify(this.#byUser.all(), (watcher) => watcher.membersChanged());
   }
 
   /** Notifies a file's watchers that the servable part of a daemon's share has changed. */
   availabilityChanged(groupId: string, fileName: string, { fingerprint, user }: DaemonParams): void {
-    this.#tell(this.#byFile.of(fileKey(groupId, fileName)), (watcher) => watcher.daemonChanged(fingerprint, user.id));
+    this.#notify(this.#byFile.of(fileKey(groupId, fileName)), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
   /** Notifies file watchers that a daemon's addresses or presence have changed. */
   reachChanged({ fingerprint, user }: DaemonParams): void {
-    this.#tell(this.#filesNear(user.id), (watcher) => watcher.daemonChanged(fingerprint, user.id));
+    this.#notify(this.#filesNear(user.id), (watcher) => watcher.daemonChanged(fingerprint, user.id));
   }
 
   #onApplied(applied: Applied | null): void {
     if (!applied) {
-      this.#tell([...this.#byGroup.all(), ...this.#byUser.all()], (watcher) => watcher.reset());
+      this.#notify([...this.#byGroup.all(), ...this.#byUser.all()], (watcher) => watcher.reset());
       return;
     }
     if (!this.#byUser.isEmpty) this.#routeToSessions(applied.events);
@@ -120,21 +120,21 @@ export class WatchHub {
       else if (isGroupEvent(event)) byGroup.get(event.group_id)?.push(event) ?? byGroup.set(event.group_id, [event]);
       this.#routeToUser(event);
     }
-    for (const id of emptied) this.#tell(this.#sessionsIn(id), (watcher) => watcher.onManyRemoved(id));
-    for (const [id, own] of byGroup) this.#tell(this.#sessionsIn(id), (watcher) => watcher.onGroupEvents(id, own));
+    for (const id of emptied) this.#notify(this.#sessionsIn(id), (watcher) => watcher.onManyRemoved(id));
+    for (const [id, own] of byGroup) this.#notify(this.#sessionsIn(id), (watcher) => watcher.onGroupEvents(id, own));
   }
 
   #routeToUser(event: StateEvent): void {
     switch (event.type) {
       case 'group_created':
       case 'member_joined':
-        return this.#tell(this.#byUser.of(event.user_id), (watcher) => watcher.onJoined(event.group_id));
+        return this.#notify(this.#byUser.of(event.user_id), (watcher) => watcher.onJoined(event.group_id));
       case 'member_left':
-        return this.#tell(this.#byUser.of(event.user_id), (watcher) => watcher.onLeft(event.group_id));
+        return this.#notify(this.#byUser.of(event.user_id), (watcher) => watcher.onLeft(event.group_id));
       case 'session_ended': {
         const watchers = new Set(this.#byUser.of(event.user_id));
         for (const { id } of this.#groupsOf(event.user_id)) for (const one of this.#sessionsIn(id)) watchers.add(one);
-        return this.#tell(watchers, (watcher) => watcher.onSessionEnded(event));
+        return this.#notify(watchers, (watcher) => watcher.onSessionEnded(event));
       }
       default:
         return;
@@ -154,26 +154,26 @@ export class WatchHub {
       case 'file_replaced':
       case 'file_restored':
       case 'file_removed':
-        return this.#tell(this.#byFile.of(fileKey(event.group_id, event.file_name)), (watcher) =>
+        return this.#notify(this.#byFile.of(fileKey(event.group_id, event.file_name)), (watcher) =>
           event.type === 'file_removed' ? watcher.fileRemoved() : watcher.fileReplaced(),
         );
       case 'computer_retired':
       case 'member_left':
-        return this.#tell(this.#byGroup.of(event.group_id), (watcher) => watcher.memberLeft(event.user_id));
+        return this.#notify(this.#byGroup.of(event.group_id), (watcher) => watcher.memberLeft(event.user_id));
       case 'directory_removed': {
         const isInside = ({ file_name }: FileWatcher): boolean => file_name.startsWith(`${event.file_name}\u2215`);
-        return this.#tell([...this.#byGroup.of(event.group_id)].filter(isInside), (watcher) => watcher.fileRemoved());
+        return this.#notify([...this.#byGroup.of(event.group_id)].filter(isInside), (watcher) => watcher.fileRemoved());
       }
       case 'group_ended':
-        return this.#tell(this.#byGroup.of(event.group_id), (watcher) => watcher.fileRemoved());
+        return this.#notify(this.#byGroup.of(event.group_id), (watcher) => watcher.fileRemoved());
       default:
         return;
     }
   }
 
-  #tell<W extends Deliverable>(watchers: Iterable<W>, tell: (watcher: W) => void): void {
+  #notify<W extends Deliverable>(watchers: Iterable<W>, notify: (watcher: W) => void): void {
     for (const watcher of watchers) {
-      tell(watcher);
+      notify(watcher);
       this.#deliveries.add(watcher);
     }
   }

@@ -9,7 +9,7 @@ import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import { requireSession } from '../../state/access/guards.ts';
 import type { Reader, StateEvent } from '../../state/log/types.ts';
-import { groupsOf, mayUse, sessionInfo } from '../../state/lookups.ts';
+import { groupsOf, mayUseGroup, sessionInfo } from '../../state/lookups.ts';
 import { EVENT_ROWS_MAX } from '../base/settings.ts';
 import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
@@ -185,7 +185,7 @@ class SessionStream implements SessionWatcher {
   }
 
   #isIn(groupId: string): boolean {
-    return mayUse(this.#context.state(), groupId, this.#actor);
+    return mayUseGroup(this.#context.state(), groupId, this.#actor);
   }
 
   #sharesGroupWith(userId: string): boolean {
@@ -219,15 +219,15 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
   const rest = { ...update, session_ended: false };
   let isMore = true;
   while (isMore) {
-    let room = PAGE_ITEMS_MAX;
+    let capacity = PAGE_ITEMS_MAX;
     const take = <T>(rows: T[]): [taken: T[], left: T[]] => {
-      const taken = rows.slice(0, room);
-      room -= taken.length;
+      const taken = rows.slice(0, capacity);
+      capacity -= taken.length;
       return [taken, rows.slice(taken.length)];
     };
     const takeFiles = <T extends FileParams>(rows: T[]): [taken: T[], left: T[]] => {
-      const taken = rowsThatFit(rows, room);
-      room -= taken.reduce((sum, { file_name }) => sum + rowsOfName(file_name), 0);
+      const taken = rowsThatFit(rows, capacity);
+      capacity -= taken.reduce((sum, { file_name }) => sum + rowsOfName(file_name), 0);
       return [taken, rows.slice(taken.length)];
     };
     const part = { ...rest };

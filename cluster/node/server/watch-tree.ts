@@ -6,7 +6,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
 import type { Actor, StateEvent } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import { syncedGroup } from '../../state/queries/tree-queries.ts';
+import { requireSyncedGroup } from '../../state/queries/tree-queries.ts';
 import type { Engine } from '../replication/engine.ts';
 import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
@@ -38,8 +38,8 @@ interface TreeWatcher extends Deliverable {
 /** The streams of one group, and their pending notification. */
 interface Audience {
   readonly watchers: Set<TreeWatcher>;
-  toldRevision: number;
-  toldAtMs: number;
+  notifiedRevision: number;
+  notifiedAtMs: number;
   sources: boolean;
   timer: NodeJS.Timeout | undefined;
   /** When the timer fires; infinite without one. */
@@ -65,8 +65,8 @@ export class TreeWatches {
   add(groupId: string, watcher: TreeWatcher): () => void {
     const audience = this.#byGroup.get(groupId) ?? {
       watchers: new Set(),
-      toldRevision: this.#revisionOf(groupId),
-      toldAtMs: performance.now(),
+      notifiedRevision: this.#revisionOf(groupId),
+      notifiedAtMs: performance.now(),
       sources: false,
       timer: undefined,
       dueAtMs: Number.POSITIVE_INFINITY,
@@ -106,25 +106,25 @@ export class TreeWatches {
     const audience = this.#byGroup.get(groupId);
     if (audience === undefined) return;
     audience.sources ||= sources;
-    const isRevised = this.#revisionOf(groupId) !== audience.toldRevision;
+    const isRevised = this.#revisionOf(groupId) !== audience.notifiedRevision;
     const pauseMs = Math.max(PAUSE_MS, isRevised ? 0 : audience.watchers.size * SOURCES_PAUSE_MS_PER_STREAM);
-    const dueAtMs = audience.toldAtMs + pauseMs;
+    const dueAtMs = audience.notifiedAtMs + pauseMs;
     if (dueAtMs >= audience.dueAtMs) return;
     clearTimeout(audience.timer);
     audience.dueAtMs = dueAtMs;
     const waitMs = dueAtMs - performance.now();
     // Without a timer, the event shares a write with that of the daemon's session.
-    if (waitMs <= 0) this.#tell(groupId, audience);
-    else audience.timer = setTimeout(() => this.#tell(groupId, audience), waitMs);
+    if (waitMs <= 0) this.#flush(groupId, audience);
+    else audience.timer = setTimeout(() => this.#flush(groupId, audience), waitMs);
   }
 
-  #tell(groupId: string, audience: Audience): void {
+  #flush(groupId: string, audience: Audience): void {
     for (const watcher of audience.watchers) {
       if (audience.sources) watcher.sourcesChanged();
       this.#deliveries.add(watcher);
     }
-    audience.toldRevision = this.#revisionOf(groupId);
-    audience.toldAtMs = performance.now();
+    audience.notifiedRevision = this.#revisionOf(groupId);
+    audience.notifiedAtMs = performance.now();
     audience.sources = false;
     audience.dueAtMs = Number.POSITIVE_INFINITY;
   }
@@ -171,7 +171,7 @@ class TreeStream implements TreeWatcher {
 export const watchTree: Handler<'watch_tree'> = async (context, caller, { session, group_id }, call) => {
   await requireRules(context, RULES_SINCE.trees, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
   const actor: Actor = { fingerprint: caller.fingerprint, session };
-  const revision = () => syncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
+  const revision = () => requireSyncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
   return runStream(context, caller, call, (end) => {
     const stream = new TreeStream(revision, call, end);
     return { deliver: () => stream.deliver(), stop: context.treeWatches.add(group_id, stream) };

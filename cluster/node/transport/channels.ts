@@ -14,7 +14,7 @@ import {
   decodeOutcomes,
   decodeProposals,
   type ForwardedProposal,
-  type Outcome,
+  type ForwardedOutcome,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
@@ -43,7 +43,7 @@ export interface ChannelsHost {
   /** Receives a Raft message from a member of this cluster. */
   onMessage(message: Message): void;
   onProposals(from: AcceptedChannel, proposals: ForwardedProposal[]): void;
-  onOutcomes(outcomes: Outcome[]): void;
+  onOutcomes(outcomes: ForwardedOutcome[]): void;
   onUp(number: number, hello: TrackerHello): void;
   onDown(number: number, hello: TrackerHello): void;
   /** Called when a tracker signals that it is running, but its event loop is stalled. */

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect, createServer, type TLSSocket, type TlsOptions } from 'node:tls';
-import { makeTrackerIdentity, type PeerRole, roleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
+import { makeTrackerIdentity, type PeerRole, peerRoleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { RELAY_SELECTOR } from '../../../codec/auth/relay.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
@@ -91,9 +91,9 @@ export async function listen(
     const leaf = socket.getPeerX509Certificate();
     if (!leaf) return void socket.destroy();
     const name = nameOf(socket);
-    const role = roleOf(leaf, key.accepted, Date.now());
-    if (role.role === 'tracker') admission.welcome(name);
-    onPeer(socket, role, () => admission.welcome(name));
+    const role = peerRoleOf(leaf, key.accepted, Date.now());
+    if (role.role === 'tracker') admission.markAuthenticated(name);
+    onPeer(socket, role, () => admission.markAuthenticated(name));
   });
   tls.on('tlsClientError', (_error, socket) => socket.destroy());
   server.listen({ host: address.host, port: address.port, backlog: BACKLOG });
@@ -124,7 +124,7 @@ export function serverOptionsOf(identity: TlsIdentity): TlsOptions {
     cert: identity.certPem,
     minVersion: 'TLSv1.3',
     requestCert: true,
-    rejectUnauthorized: false, // daemons use self-signed certificates; roleOf checks the role
+    rejectUnauthorized: false, // daemons use self-signed certificates; peerRoleOf checks the role
     handshakeTimeout: HANDSHAKE_MS_MAX,
   };
 }
@@ -201,7 +201,7 @@ export async function dial(
   try {
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(HANDSHAKE_MS_MAX) });
     const leaf = socket.getPeerX509Certificate();
-    const role = leaf ? roleOf(leaf, key.accepted, Date.now()) : null;
+    const role = leaf ? peerRoleOf(leaf, key.accepted, Date.now()) : null;
     if (role?.role !== 'tracker' || role.number !== (number ?? role.number)) {
       throw new MtError(
         'UNTRUSTED_CLUSTER',

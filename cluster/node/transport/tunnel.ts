@@ -3,7 +3,7 @@
 // at the TCP port.
 import { createServer, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { roleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
+import { peerRoleOf, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { HANDSHAKE_MS_MAX } from '../../../codec/limits.ts';
 import { acceptTls } from '../../../codec/service/accept-tls.ts';
@@ -51,8 +51,8 @@ export async function listenToTunnel(options: TunnelOptions): Promise<TunnelList
     if (raw.destroyed) return;
     acceptTls(raw, serverOptionsOf(identity), (socket) => {
       const leaf = socket.on('error', () => {}).getPeerX509Certificate();
-      const role = leaf && roleOf(leaf, key.accepted, Date.now());
-      if (role?.role === 'daemon') onDaemon(socket, role.fingerprint, () => admission.welcome(name), visitor);
+      const role = leaf && peerRoleOf(leaf, key.accepted, Date.now());
+      if (role?.role === 'daemon') onDaemon(socket, role.fingerprint, () => admission.markAuthenticated(name), visitor);
       else socket.destroy();
     });
   });

@@ -15,7 +15,7 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import {
   FAILURE_ENTRIES_MAX,
-  FAILURES_FORGOTTEN_MS,
+  FAILURES_TTL_MS,
   FREE_FAILURES_OF_VISITORS,
   FREE_FAILURES_PER_ADDRESS,
   FREE_FAILURES_PER_USER,
@@ -23,13 +23,13 @@ import {
   LOGIN_WAIT_MAX_MS,
   VISITORS_WAIT_MAX_MS,
 } from '../base/limits.ts';
-import { Failures } from '../model/caller-records.ts';
+import { FailureCounter } from '../model/caller-records.ts';
 import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { isUsable } from './second-factor.ts';
+import { isLoginCodeUsable } from './second-factor.ts';
 
 /** A login attempt. */
-export interface Attempt {
+export interface LoginAttempt {
   /** The account, or for a link's password, `/` followed by the link's id. */
   readonly userId: string;
   /** The fingerprint of the daemon's TLS key. */
@@ -41,7 +41,7 @@ export interface Attempt {
   /** The visitor's address, as reported by a gateway. */
   readonly visitor?: string | undefined;
 }
-type Kind = Failures['kind'];
+type Kind = FailureCounter['kind'];
 /** The device key shared by all devices that the user has invited. */
 const INVITED = 'invited';
 /** The key suffix of the counter that all visitors share. */
@@ -49,25 +49,25 @@ const VISITORS = '/visitors';
 type Count = readonly [kind: Kind, key: string];
 
 /** Reports whether the daemon has logged in as this user before. */
-export function isKnownDevice(state: State, { userId, fingerprint }: Pick<Attempt, 'userId' | 'fingerprint'>): boolean {
+export function isKnownDevice(state: State, { userId, fingerprint }: Pick<LoginAttempt, 'userId' | 'fingerprint'>): boolean {
   return (state.users.get(userId)?.daemons.get(fingerprint)?.device ?? null) !== null;
 }
 
-function isInvitedByUser(state: State, { userId, invitationId }: Attempt): boolean {
+function isInvitedByUser(state: State, { userId, invitationId }: LoginAttempt): boolean {
   if (invitationId === undefined) return false;
   const code = state.factors.code(invitationId);
-  if (code?.terms.user.id === userId && isUsable(state, code, state.elapsed)) return true;
+  if (code?.terms.user.id === userId && isLoginCodeUsable(state, code, state.elapsed)) return true;
   const invitation = state.invitations.get(invitationId);
   return invitation?.maker.id === userId && invitation.usesLeft > 0 && invitation.endsAt > state.elapsed;
 }
 
 /** Returns the ms until the next attempt is allowed, or 0 if it is allowed now. @param elapsedMs see clock.ts. */
-export function loginWaitMs(state: State, attempt: Attempt, elapsedMs: number): number {
-  return Math.max(...countsOf(state, attempt).map((count) => callOptions(state, count, elapsedMs)));
+export function loginWaitMs(state: State, attempt: LoginAttempt, elapsedMs: number): number {
+  return Math.max(...countsOf(state, attempt).map((count) => counterWaitMs(state, count, elapsedMs)));
 }
 
 /** Throws TOO_MANY_ATTEMPTS if the attempt must still wait. */
-export function requireNotThrottled(state: State, attempt: Attempt): void {
+export function requireNotThrottled(state: State, attempt: LoginAttempt): void {
   const waitMs = loginWaitMs(state, attempt, state.elapsed);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
 }
@@ -86,7 +86,7 @@ export function tooManyAttempts(waitMs: number): MtError {
   );
 }
 
-export function countFailure(state: State, attempt: Attempt): void {
+export function countFailure(state: State, attempt: LoginAttempt): void {
   for (const count of countsOf(state, attempt)) addTo(state, count);
 }
 
@@ -106,14 +106,14 @@ export function resetUserFailures(state: State, user: User): void {
  * Resets the account's failure count after a successful login. The address's count stays, so that an attacker cannot
  * clear it by logging in to their own account.
  */
-export function resetFailures(state: State, attempt: Attempt): void {
+export function resetFailures(state: State, attempt: LoginAttempt): void {
   const [[kind, key]] = countsOf(state, attempt);
   const failures = state.failures[kind].get(key);
   if (failures !== undefined) state.removeFailures(failures);
 }
 
 /** Returns the counters that apply to this attempt, with the account's counter first. */
-function countsOf(state: State, attempt: Attempt): readonly [Count, ...Count[]] {
+function countsOf(state: State, attempt: LoginAttempt): readonly [Count, ...Count[]] {
   const { userId, fingerprint, remote, visitor } = attempt;
   // Log rules 1 have no per-device counters.
   if (state.version < 2)
@@ -144,7 +144,7 @@ function addTo(state: State, [kind, key]: Count): void {
   let failures = state.failures[kind].get(key);
   if (failures === undefined) {
     while (isFull(state, kind)) state.removeFailures(queue.oldest!);
-    failures = new Failures(kind, key, state.elapsed, state.index);
+    failures = new FailureCounter(kind, key, state.elapsed, state.index);
     state.addFailures(failures);
   }
   state.countFailure(failures);
@@ -156,7 +156,7 @@ function isFull(state: State, kind: Kind): boolean {
   return hasLimit && state.failures[kind].size >= FAILURE_ENTRIES_MAX;
 }
 
-function callOptions(state: State, [kind, key]: Count, elapsedMs: number): number {
+function counterWaitMs(state: State, [kind, key]: Count, elapsedMs: number): number {
   const failures = state.failures[kind].get(key);
   if (failures === undefined || isForgotten(failures, elapsedMs)) return 0;
   const isShared = key.endsWith(VISITORS) && kind !== 'device';
@@ -167,6 +167,6 @@ function callOptions(state: State, [kind, key]: Count, elapsedMs: number): numbe
   return Math.max(0, failures.lastAt + waitMs - elapsedMs);
 }
 
-function isForgotten(failures: Failures, elapsedMs: number): boolean {
-  return elapsedMs - failures.lastAt > FAILURES_FORGOTTEN_MS;
+function isForgotten(failures: FailureCounter, elapsedMs: number): boolean {
+  return elapsedMs - failures.lastAt > FAILURES_TTL_MS;
 }

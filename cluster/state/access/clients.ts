@@ -21,7 +21,7 @@ export function registerClient(
     if (known.fingerprint === fingerprint) return { client_id };
     throw new MtError('PROTOCOL', 'This exactly-once client belongs to another daemon');
   }
-  if (state.clients.size >= CLIENTS_MAX) makeRoom(state, CLIENTS_MAX / EVICTED_SHARE, () => 1);
+  if (state.clients.size >= CLIENTS_MAX) evictClients(state, CLIENTS_MAX / EVICTED_SHARE, () => 1);
   state.addClient(new Client(client_id, fingerprint, tx.index, state.elapsed));
   return { client_id };
 }
@@ -40,7 +40,7 @@ export type Admission =
   | { readonly client: Client }
   | { readonly client: null; readonly reply: Reply; readonly repeated: boolean };
 
-export function admit(state: State, command: Command): Admission {
+export function admitRequest(state: State, command: Command): Admission {
   const client = state.clients.get(command.clientId!);
   if (client === undefined || client.fingerprint !== command.actor.fingerprint) {
     return refuse(
@@ -60,16 +60,16 @@ export function admit(state: State, command: Command): Admission {
   return { client };
 }
 
-export function remember(state: State, client: Client, seq: number, reply: Reply): void {
+export function recordReply(state: State, client: Client, seq: number, reply: Reply): void {
   state.addReply(new StoredReply(client, seq, JSON.stringify(reply)));
-  if (state.replyCount > REPLIES_MAX) makeRoom(state, REPLIES_MAX / EVICTED_SHARE, ({ replies }) => replies.size);
+  if (state.replyCount > REPLIES_MAX) evictClients(state, REPLIES_MAX / EVICTED_SHARE, ({ replies }) => replies.size);
 }
 
 /**
  * Evicts clients until `wanted` capacity is free: first those without a session, then those of the user who holds the
  * most, least recently used first. It frees a large part at once, since it scans the whole table.
  */
-function makeRoom(state: State, wanted: number, weightOf: (client: Client) => number): void {
+function evictClients(state: State, wanted: number, weightOf: (client: Client) => number): void {
   const strangers: Client[] = [];
   const byUser = new Map<User, { weight: number; clients: Client[] }>();
   for (const client of state.clientsByUse.values()) {

@@ -103,13 +103,13 @@ export function notAPerson(storeId: string): MtError {
 }
 
 /** Reports whether the user is the group's owner or one of its admins. */
-export function manages(group: Group, user: Pick<User, 'id'>): boolean {
+export function isGroupManager(group: Group, user: Pick<User, 'id'>): boolean {
   return group.owner.id === user.id || group.members.get(user.id)?.role === 'admin';
 }
 
 /** Throws NOT_OWNER unless the user is the owner or an admin. */
 export function requireManager(group: Group, user: User): void {
-  if (manages(group, user)) return;
+  if (isGroupManager(group, user)) return;
   const hasAdmin = group.members.items().some(({ role }) => role === 'admin');
   throw new MtError(
     'NOT_OWNER',
@@ -124,10 +124,10 @@ export function requireManager(group: Group, user: User): void {
  * Returns the named member if `manager` may change or remove that member.
  * @throws MtError NOT_OWNER, also if an admin names the owner or another admin; NO_SUCH_MEMBER.
  */
-export function requireManaged(group: Group, manager: User, userId: string): Member {
+export function requireManagedMember(group: Group, manager: User, userId: string): Member {
   requireManager(group, manager);
   const member = requireMemberNamed(group, userId);
-  if (manager === group.owner || manager === member.user || !manages(group, member.user)) return member;
+  if (manager === group.owner || manager === member.user || !isGroupManager(group, member.user)) return member;
   throw new MtError(
     'NOT_OWNER',
     `An admin cannot do this to ${userId}, who is ${member.user === group.owner ? 'the owner' : 'another admin'} of ${group.id}`,
@@ -178,8 +178,8 @@ export function requireComputer(user: User, fingerprint: string, groupId: string
   return daemon;
 }
 
-export function mayLink(state: State, group: Group, user: User): boolean {
+export function mayCreateLink(state: State, group: Group, user: User): boolean {
   const makers = state.gateway.makersIn(group.id);
   if (group.members.get(user.id)?.isReader !== false) return false;
-  return makers === 'members' || (makers === 'admins' && manages(group, user));
+  return makers === 'members' || (makers === 'admins' && isGroupManager(group, user));
 }

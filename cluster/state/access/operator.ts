@@ -9,7 +9,7 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { CONFIRMED_MS } from '../base/limits.ts';
+import { STEP_UP_TTL_MS } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import type { Group, Session, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
@@ -26,7 +26,7 @@ export function hasOperatorAuthenticator(state: State, user: User): boolean {
  * the role.
  * @throws MtError NOT_LOGGED_IN, FORBIDDEN
  */
-export function requireRole(state: State, actor: Actor): Session {
+export function requireOperatorRole(state: State, actor: Actor): Session {
   const session = requireSession(state, actor);
   const { user } = session.daemon;
   if (state.operators.roleOf(user) !== undefined && state.sessions.get(session.id) === session) return session;
@@ -42,7 +42,7 @@ export function requireRole(state: State, actor: Actor): Session {
  * @throws MtError NOT_LOGGED_IN, FORBIDDEN
  */
 export function requireOperator(state: State, actor: Actor): Session {
-  const session = requireRole(state, actor);
+  const session = requireOperatorRole(state, actor);
   const { user } = session.daemon;
   if (hasOperatorAuthenticator(state, user)) return session;
   throw new MtError(
@@ -67,7 +67,7 @@ export function requireOperator(state: State, actor: Actor): Session {
  */
 export function requireRecentCode(state: State, { daemon, proof }: Session): void {
   const isOfApp = proof.authenticatorVersion === state.factors.authenticatorOf(daemon.user)?.version;
-  if (isOfApp && state.elapsed - proof.codeAt < CONFIRMED_MS) return;
+  if (isOfApp && state.elapsed - proof.codeAt < STEP_UP_TTL_MS) return;
   throw new MtError(
     'SECOND_FACTOR_NEEDED',
     'This needs the code of your authenticator app, or a recovery code',
@@ -79,7 +79,7 @@ export function requireRecentCode(state: State, { daemon, proof }: Session): voi
  * Returns the account that an operator wants to change, which must not be an operator itself.
  * @throws MtError NO_SUCH_MEMBER, FORBIDDEN
  */
-export function requireNoOperator(state: State, userId: string): User {
+export function requireNonOperator(state: State, userId: string): User {
   const user = requirePerson(state, userId);
   if (state.operators.roleOf(user) === undefined) return user;
   throw new MtError(

@@ -1,7 +1,7 @@
 // Looks up the account that a command or a read targets, and the groups that it has accepted.
 
 import { MtError } from '../../../codec/errors.ts';
-import type { Named } from '../../../codec/tracker/people-api.ts';
+import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { notAPerson, requireGroup } from './guards.ts';
@@ -22,13 +22,13 @@ export function requirePerson(state: State, userId: string): User {
 }
 
 /** Checks that the named user or group exists. @throws MtError NO_SUCH_MEMBER, NO_SUCH_GROUP */
-export function requireNamed(state: State, of: Named): void {
+export function requireSubjectExists(state: State, of: NameSubject): void {
   if (of.kind === 'user') requirePerson(state, of.id);
   if (of.kind === 'group') requireGroup(state, of.id);
 }
 
 /** Reports whether the user joined the group, was added by somebody trusted, or has since created a folder for it. */
-export function isAccepted(group: Group, user: User): boolean {
+export function hasAcceptedGroup(group: Group, user: User): boolean {
   if (group.members.get(user.id)?.added?.isTrusted !== false) return true;
   return user.daemons.items().some(({ folders }) => folders.some((folder) => folder.group === group));
 }

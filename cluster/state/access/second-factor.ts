@@ -1,6 +1,6 @@
 // Read-only queries on second factors: which accounts need one, and the state of authenticators and login codes.
 
-import { loginCodeOfAnother, loginCodeOver } from '../../../codec/auth/invitation.ts';
+import { loginCodeMismatchError, loginCodeExpiredError } from '../../../codec/auth/invitation.ts';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { WRONG_CODES_MAX } from '../base/limits.ts';
 import { isPastDate } from '../model/clock.ts';
@@ -9,7 +9,7 @@ import type { Authenticator, LoginCode } from '../model/second-factors.ts';
 import type { State } from '../model/state.ts';
 
 /** Reports whether the account needs a second factor to log in. The store has no password, and logs in differently. */
-export function isProtected(state: State, user: User): boolean {
+export function isSecondFactorRequired(state: State, user: User): boolean {
   return (state.policy.requiresSecondFactor && !user.isStore) || state.factors.authenticatorOf(user) !== undefined;
 }
 
@@ -18,7 +18,7 @@ export function isProtected(state: State, user: User): boolean {
  * devices, only a login code admits it.
  */
 export function needsLoginCode(state: State, user: User): boolean {
-  return isProtected(state, user) && state.factors.authenticatorOf(user) === undefined;
+  return isSecondFactorRequired(state, user) && state.factors.authenticatorOf(user) === undefined;
 }
 
 /** Returns the number of consecutive wrong codes since the password last changed. */
@@ -26,7 +26,7 @@ export function wrongCountOf({ user, wrongCount, wrongUnder }: Authenticator): n
   return wrongUnder === user.password.version ? wrongCount : 0;
 }
 
-export function isBlocked(app: Authenticator): boolean {
+export function isAuthenticatorBlocked(app: Authenticator): boolean {
   return wrongCountOf(app) >= WRONG_CODES_MAX;
 }
 
@@ -35,7 +35,7 @@ export function factorStatusOf(state: State, user: User): FactorStatus {
   return {
     app: app !== undefined,
     required: state.policy.requiresSecondFactor,
-    blocked: app !== undefined && isBlocked(app),
+    blocked: app !== undefined && isAuthenticatorBlocked(app),
     recovery_codes_left: app?.recoveryHashes.filter((hash) => hash !== '').length ?? 0,
   };
 }
@@ -50,7 +50,7 @@ export function findLoginCode(state: State, id: string, secretHash: string): Log
  * Reports whether a login code is unspent, unexpired and not revoked.
  * @param nowMs wall-clock time; 0 in a rule (clock.ts).
  */
-export function isUsable(state: State, { terms, isSpent }: LoginCode, elapsedMs: number, nowMs = 0): boolean {
+export function isLoginCodeUsable(state: State, { terms, isSpent }: LoginCode, elapsedMs: number, nowMs = 0): boolean {
   if (isSpent || terms.endsAt <= elapsedMs || isPastDate(terms, nowMs)) return false;
   return terms.user.password.version <= terms.index && (terms.session === '' || state.sessions.has(terms.session));
 }
@@ -63,7 +63,7 @@ export function requireLoginCode(
   elapsedMs: number,
   nowMs = 0,
 ): LoginCode {
-  if (code === undefined || !isUsable(state, code, elapsedMs, nowMs)) throw loginCodeOver();
-  if (code.terms.user.id !== userId) throw loginCodeOfAnother(code.terms.user.id);
+  if (code === undefined || !isLoginCodeUsable(state, code, elapsedMs, nowMs)) throw loginCodeExpiredError();
+  if (code.terms.user.id !== userId) throw loginCodeMismatchError(code.terms.user.id);
   return code;
 }

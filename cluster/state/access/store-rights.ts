@@ -44,6 +44,6 @@ export function requireStoreRights({ state, actor }: Transaction, { type, payloa
 /**
  * Returns the publisher of a new entry that names none: its author, or the group's owner, since the store owns nothing.
  */
-export function makerIn(group: Group, author: User): User {
+export function defaultPublisher(group: Group, author: User): User {
   return author.isStore ? group.owner : author;
 }

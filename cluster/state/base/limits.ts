@@ -14,7 +14,7 @@ export function hasOldRules({ version }: { readonly version: number }): boolean 
 /** The per-user quota, unless `set_limits` changes it. */
 export const GROUPS_PER_USER_DEFAULT = 100;
 /** The group quota under log rules 1. */
-export const GROUPS_PER_USER_AT_FIRST = 100_000;
+export const GROUPS_PER_USER_RULES_1 = 100_000;
 export const FILES_PER_USER_DEFAULT = 100_000;
 /**
  * Tracker metadata bytes per user, including earlier and removed versions: enough for about 5 TB in files of 1 GB, or
@@ -56,12 +56,12 @@ export const WRONG_CODES_MAX = 10;
 /** A login code's TTL: created by the user, issued by an operator, or for a browser's login after a password change. */
 export const LOGIN_CODE_TTL_MS = { own: HOUR_MS, operator: DAY_MS, renewal: 5 * MINUTE_MS } as const;
 /** How long after entering a code an operator's session may grant access and delete. */
-export const CONFIRMED_MS = 10 * MINUTE_MS;
+export const STEP_UP_TTL_MS = 10 * MINUTE_MS;
 /** Login codes per user, including unusable codes. At the limit, an unusable code is evicted, or else the oldest. */
 export const LOGIN_CODES_PER_USER_MAX = 20;
 
 /** A user who keeps groups gets this multiple of the per-user file quota. */
-export const KEPT_FACTOR = 10;
+export const KEEPER_QUOTA_FACTOR = 10;
 /** Daemons of one user that keep the same group. */
 export const KEEPERS_PER_MEMBER_MAX = 64;
 
@@ -71,7 +71,7 @@ export const RETIREMENTS_PER_GROUP_MAX = 1_000;
 /** Earlier versions of one file that are remembered; older ones are thinned out. */
 export const RETIRED_PER_FILE_MAX = 200;
 /** This many of the latest versions are always kept. Older ones may be evicted. */
-export const LATEST_KEPT = 20;
+export const LATEST_VERSIONS_KEPT = 20;
 /** The quota of a group's history, unless `set_limits` changes it: about 4,000,000 changes of small files. */
 export const HISTORY_PER_GROUP_DEFAULT = 4 * GIB;
 /** History bytes charged per span, tombstone, move or event. An earlier version is charged like a file. */
@@ -133,7 +133,7 @@ export const LOGIN_WAIT_MAX_MS = 5 * MINUTE_MS;
 export const FREE_FAILURES_OF_VISITORS = 50;
 export const VISITORS_WAIT_MAX_MS = 30 * SECOND_MS;
 /** A failure counter expires this long after its last failure. */
-export const FAILURES_FORGOTTEN_MS = HOUR_MS;
+export const FAILURES_TTL_MS = HOUR_MS;
 /** Failure counters for addresses, and for unknown user names. The least recently used counter is evicted. */
 export const FAILURE_ENTRIES_MAX = 10_000;
 

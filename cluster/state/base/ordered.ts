@@ -21,7 +21,7 @@ export function compareText(a: string, b: string): number {
   return a === b ? 0 : a < b ? -1 : 1;
 }
 
-export class Ordered<T, K> {
+export class SortedList<T, K> {
   readonly #compare: Compare<T, K>;
   /** Invariant: no block is empty; the concatenation is sorted without duplicates. */
   #blocks: T[][] = NONE;

@@ -11,25 +11,25 @@ const LOST = /[g-v]/;
 export const NO_CONTENT = '-'.repeat(WIDTH);
 
 /** Returns the hash prefix that identifies a content in a path's past. */
-export function pastMarkOf(hash: string): string {
+export function pastPrefixOf(hash: string): string {
   return hash.slice(0, WIDTH);
 }
 
 /** Reports whether the content was replaced, moved or deleted. @param hash a manifest hash in hex, or NO_CONTENT. */
 export function hasPast(past: string, hash: string): boolean {
-  return split(past).includes(pastMarkOf(hash));
+  return split(past).includes(pastPrefixOf(hash));
 }
 
 export function hasLost(past: string, hash: string): boolean {
-  return lostMarksOf(past).includes(pastMarkOf(hash));
+  return lostPrefixesOf(past).includes(pastPrefixOf(hash));
 }
 
 export function withPast(past: string, hash: string): string {
-  return mergePast(past, pastMarkOf(hash));
+  return mergePast(past, pastPrefixOf(hash));
 }
 
 export function withLost(past: string, hash: string): string {
-  return mergePast(past, toggled(pastMarkOf(hash)));
+  return mergePast(past, toggled(pastPrefixOf(hash)));
 }
 
 /**
@@ -38,24 +38,24 @@ export function withLost(past: string, hash: string): string {
  */
 export function mergePast(older: string, newer: string): string {
   if (older === '' || newer === '') return older + newer;
-  const added = marksOf(newer);
-  const all = [...split(older).filter((mark) => !added.includes(plain(mark))), ...split(newer)];
+  const added = pastPrefixesOf(newer);
+  const all = [...split(older).filter((prefix) => !added.includes(plain(prefix))), ...split(newer)];
   while (all.length > PAST_CONTENTS_MAX) {
-    const oldest = all.slice(0, PAST_CONTENTS_MAX / 2).findIndex((mark) => !LOST.test(mark));
+    const oldest = all.slice(0, PAST_CONTENTS_MAX / 2).findIndex((prefix) => !LOST.test(prefix));
     all.splice(Math.max(0, oldest), 1);
   }
   return all.join('');
 }
 
 /** Returns the prefixes of all contents in a past, lost or not. */
-export function marksOf(past: string): string[] {
+export function pastPrefixesOf(past: string): string[] {
   return split(past).map(plain);
 }
 
-export function lostMarksOf(past: string): string[] {
+export function lostPrefixesOf(past: string): string[] {
   return LOST.test(past)
     ? split(past)
-        .filter((mark) => LOST.test(mark))
+        .filter((prefix) => LOST.test(prefix))
         .map(toggled)
     : [];
 }
@@ -64,10 +64,10 @@ function split(past: string): string[] {
   return Array.from({ length: past.length / WIDTH }, (_, i) => past.slice(i * WIDTH, (i + 1) * WIDTH));
 }
 
-function plain(mark: string): string {
-  return LOST.test(mark) ? toggled(mark) : mark;
+function plain(prefix: string): string {
+  return LOST.test(prefix) ? toggled(prefix) : prefix;
 }
 
-function toggled(mark: string): string {
-  return (Number.parseInt(mark[0]!, 32) ^ 16).toString(32) + mark.slice(1);
+function toggled(prefix: string): string {
+  return (Number.parseInt(prefix[0]!, 32) ^ 16).toString(32) + prefix.slice(1);
 }

@@ -2,12 +2,12 @@
 // its first entry walks over the deleted slots at its front.
 
 /** The list pointers in a record. Only the list changes them. */
-export interface Linked<T> {
+export interface LruNode<T> {
   older: T | null;
   newer: T | null;
 }
 
-export class Recency<T extends Linked<T>> {
+export class LruList<T extends LruNode<T>> {
   #oldest: T | null = null;
   #newest: T | null = null;
 

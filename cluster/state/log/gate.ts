@@ -12,14 +12,14 @@ import type { Command } from './types.ts';
 const RULES_READ_MIN = 4;
 
 /** A command that may enter the log once `rules` are in force. */
-export interface Checked {
+export interface CheckedCommand {
   readonly data: Uint8Array;
   readonly command: Command;
   readonly rules: number;
 }
 
 /** Encodes a command for a log under `rulesInForce`, and checks the bytes. @throws MtError PROTOCOL, as `checkForLog`. */
-export function encodeForLog(command: Command, rulesInForce: number): Checked {
+export function encodeForLog(command: Command, rulesInForce: number): CheckedCommand {
   const checked = checkForLog(encodeCommand(command));
   return checked.rules <= rulesInForce ? checked : checkForLog(encodeCommand(withoutUndefined(command)));
 }
@@ -28,7 +28,7 @@ export function encodeForLog(command: Command, rulesInForce: number): Checked {
  * Validates an encoded command before it enters the log, and determines the rules that it needs.
  * @throws MtError PROTOCOL if no rules that this program knows accept it.
  */
-export function checkForLog(data: Uint8Array): Checked {
+export function checkForLog(data: Uint8Array): CheckedCommand {
   try {
     const command = decodeCommand(data);
     if (command.type === 'upgrade' && command.payload.version > RULES_VERSION) {

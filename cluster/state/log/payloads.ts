@@ -19,7 +19,7 @@ import {
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
 import { appEditSchema, appUploadEntries, createAppPasswordEntries } from '../../../codec/tracker/app-rpc.ts';
 import { auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/audit-rpc.ts';
-import { appSecretSchema, hashedCodeSchema, recoveryHashesSchema } from '../../../codec/tracker/factor-rpc.ts';
+import { totpSecretSchema, hashedCodeSchema, recoveryHashesSchema } from '../../../codec/tracker/factor-rpc.ts';
 import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
 import { fileFields, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
@@ -170,7 +170,7 @@ export const payloads = {
     RULES_SINCE.secondFactor,
     v.strictObject({
       password_version: countSchema,
-      secret: appSecretSchema,
+      secret: totpSecretSchema,
       step: countSchema,
       recovery_hashes: recoveryHashesSchema,
       ...withCode,

@@ -21,7 +21,7 @@
 import type { ErrorWire } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { LinkMakers } from '../../../codec/tracker/link-api.ts';
-import type { Stored } from '../../../codec/tracker/store-api.ts';
+import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import type { CommandType, Payloads } from './payloads.ts';
@@ -163,7 +163,7 @@ export type StateEvent =
   /**
    * Set by the group's owner or an operator. The store itself joins with `member_joined` and leaves with `member_left`.
    */
-  | ({ readonly type: 'storing_changed'; readonly stored: Stored } & GroupParams)
+  | ({ readonly type: 'storing_changed'; readonly stored: GroupStoreStatus } & GroupParams)
   | ({ readonly type: 'store_code_made' } & UserParams)
   | ({ readonly type: 'role_changed'; readonly role: Role } & GroupParams & UserParams)
   /** `user_id` is the lock holder. A lock that ends with its file has no event. */

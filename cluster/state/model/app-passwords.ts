@@ -1,11 +1,11 @@
 // The records of app passwords. Their lifecycle is in rules/gateway/app-passwords.ts.
-import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
 import type { Entry } from './entry.ts';
 import { type Group, TABLE, type User } from './records.ts';
 
-export interface AppTerms {
+export interface AppPasswordTerms {
   /** In hex. */
   readonly secretHash: string;
   readonly user: User;
@@ -29,11 +29,11 @@ export interface AppTerms {
 }
 
 export class AppPassword extends StateRecord {
-  readonly terms: AppTerms;
+  readonly terms: AppPasswordTerms;
   /** The approximate time of the last use in Unix ms; 0 before the first. */
   usedAt = 0;
 
-  constructor(terms: AppTerms) {
+  constructor(terms: AppPasswordTerms) {
     super();
     this.terms = terms;
   }
@@ -55,21 +55,21 @@ export class AppPassword extends StateRecord {
   }
 }
 
-const byEnd: Compare<AppPassword, AppPassword> = ({ terms: a }, { terms: b }) =>
+const byExpiry: Compare<AppPassword, AppPassword> = ({ terms: a }, { terms: b }) =>
   a.endsAt - b.endsAt || compareText(a.secretHash, b.secretHash);
 
 /** `State.appPasswords`. Every list is ordered by the secret's hash, so that it does not depend on a restart. */
 export class AppPasswords {
   /** The app passwords that have an expiry, earliest first. */
-  readonly byEnd = new Ordered<AppPassword, AppPassword>(byEnd);
+  readonly byExpiry = new SortedList<AppPassword, AppPassword>(byExpiry);
   /** The app passwords whose directory has left its path during the current command. Not stored or hashed. */
   readonly vacated = new Set<AppPassword>();
-  readonly #records: RecordStore;
+  readonly #records: RecordStorage;
   readonly #bySecretHash = new Map<string, AppPassword>();
   readonly #byUser = new Map<string, readonly AppPassword[]>();
   readonly #byGroup = new Map<string, readonly AppPassword[]>();
 
-  constructor(records: RecordStore) {
+  constructor(records: RecordStorage) {
     this.#records = records;
   }
 
@@ -103,7 +103,7 @@ export class AppPasswords {
     this.#bySecretHash.set(secretHash, app);
     this.#byUser.set(user.id, [...this.of(user.id), app].sort(bySecretHash));
     this.#byGroup.set(group.id, [...this.in(group.id), app].sort(bySecretHash));
-    if (endsAt > 0) this.byEnd.insert(app, app);
+    if (endsAt > 0) this.byExpiry.insert(app, app);
     this.#records.insert(app);
   }
 
@@ -113,7 +113,7 @@ export class AppPasswords {
     this.#bySecretHash.delete(secretHash);
     removeFrom(this.#byUser, user.id, app);
     removeFrom(this.#byGroup, group.id, app);
-    if (endsAt > 0) this.byEnd.delete(app);
+    if (endsAt > 0) this.byExpiry.delete(app);
     this.vacated.delete(app);
   }
 }

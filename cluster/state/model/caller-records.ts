@@ -1,6 +1,6 @@
 // Per-caller records: stored replies, and failed login counts.
 
-import type { Linked } from '../base/recency.ts';
+import type { LruNode } from '../base/recency.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import { TABLE } from './records.ts';
@@ -9,7 +9,7 @@ import { TABLE } from './records.ts';
 const REFUSED_COMMIT = '{"ok":true,"result":{"outcome":"refused"';
 
 /** An exactly-once client: the replies that it has not acknowledged yet. */
-export class Client extends StateRecord implements Linked<Client> {
+export class Client extends StateRecord implements LruNode<Client> {
   readonly id: string;
   readonly fingerprint: string;
   /** Replies below it have arrived and are forgotten. */
@@ -69,7 +69,7 @@ export class StoredReply extends StateRecord {
  */
 export const FAILURE_KINDS = ['user', 'address', 'nobody', 'device'] as const;
 
-export class Failures extends StateRecord implements Linked<Failures> {
+export class FailureCounter extends StateRecord implements LruNode<FailureCounter> {
   readonly kind: (typeof FAILURE_KINDS)[number];
   readonly key: string;
   count: number;
@@ -77,10 +77,10 @@ export class Failures extends StateRecord implements Linked<Failures> {
   lastAt: number;
   lastIndex: number;
 
-  older: Failures | null = null;
-  newer: Failures | null = null;
+  older: FailureCounter | null = null;
+  newer: FailureCounter | null = null;
 
-  constructor(kind: Failures['kind'], key: string, lastAt: number, lastIndex: number) {
+  constructor(kind: FailureCounter['kind'], key: string, lastAt: number, lastIndex: number) {
     super();
     this.kind = kind;
     this.key = key;

@@ -1,8 +1,8 @@
 // The state's clock and its per-caller records: exactly-once clients, their replies, and failed logins.
 
-import { Recency } from '../base/recency.ts';
-import type { RecordStore } from '../storage/record-store.ts';
-import { type Client, FAILURE_KINDS, type Failures, type StoredReply } from './caller-records.ts';
+import { LruList } from '../base/recency.ts';
+import type { RecordStorage } from '../storage/record-store.ts';
+import { type Client, FAILURE_KINDS, type FailureCounter, type StoredReply } from './caller-records.ts';
 
 /** The base class of State, without the tables for users, groups and files. */
 export abstract class Callers {
@@ -14,13 +14,13 @@ export abstract class Callers {
   elapsed = 0;
   /** The rules in force: codec/tracker/logged-commands.ts. */
   version = 1;
-  abstract readonly records: RecordStore;
+  abstract readonly records: RecordStorage;
 
   readonly clients = new Map<string, Client>();
-  readonly clientsByUse = new Recency<Client>();
+  readonly clientsByUse = new LruList<Client>();
   replyCount = 0;
-  readonly failures = byKind(() => new Map<string, Failures>());
-  readonly failuresByTime = byKind(() => new Recency<Failures>());
+  readonly failures = byKind(() => new Map<string, FailureCounter>());
+  readonly failuresByTime = byKind(() => new LruList<FailureCounter>());
 
   addClient(client: Client): void {
     this.clients.set(client.id, client);
@@ -56,13 +56,13 @@ export abstract class Callers {
     this.records.insert(reply);
   }
 
-  addFailures(failures: Failures): void {
+  addFailures(failures: FailureCounter): void {
     this.failures[failures.kind].set(failures.key, failures);
     this.failuresByTime[failures.kind].add(failures);
     this.records.insert(failures);
   }
 
-  countFailure(failures: Failures): void {
+  countFailure(failures: FailureCounter): void {
     this.records.update(failures);
     failures.count++;
     failures.lastAt = this.elapsed;
@@ -70,7 +70,7 @@ export abstract class Callers {
     this.failuresByTime[failures.kind].touch(failures);
   }
 
-  removeFailures(failures: Failures): void {
+  removeFailures(failures: FailureCounter): void {
     this.records.delete(failures);
     this.failures[failures.kind].delete(failures.key);
     this.failuresByTime[failures.kind].remove(failures);
@@ -84,6 +84,6 @@ export abstract class Callers {
   }
 }
 
-function byKind<T>(make: () => T): Readonly<Record<Failures['kind'], T>> {
-  return Object.fromEntries(FAILURE_KINDS.map((kind) => [kind, make()])) as Record<Failures['kind'], T>;
+function byKind<T>(make: () => T): Readonly<Record<FailureCounter['kind'], T>> {
+  return Object.fromEntries(FAILURE_KINDS.map((kind) => [kind, make()])) as Record<FailureCounter['kind'], T>;
 }

@@ -14,7 +14,7 @@ import type { State } from './state.ts';
 const STEP_MS_MAX = HOUR_MS;
 
 /** Advances both clocks before a command stamped with `atMs` is applied. */
-export function passTime(state: State, atMs: number): void {
+export function advanceClocks(state: State, atMs: number): void {
   if (state.version < 2) {
     if (atMs > state.now) state.now = atMs;
     state.elapsed = state.now;

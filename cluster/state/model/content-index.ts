@@ -17,7 +17,7 @@ export const CONTENT_INDEX = `CREATE TABLE contents (level INTEGER, prefix INTEG
 export const IN_CONTENT_INDEX =
   'rowid IN (SELECT entry FROM contents WHERE level IN (0, 1) AND prefix = ? AND rank > ? AND rank <= ?)';
 
-export interface Indexed {
+export interface IndexedVersion {
   readonly rowid: number;
   readonly tree: number;
   readonly hash: string;
@@ -31,7 +31,7 @@ export function prefixOf(tree: number, hash: string): number {
 }
 
 /** Returns a version's sort key among those with the same content. It is equal on all trackers, and ties are few. */
-export function rankOf({ id, retired }: Pick<Indexed, 'id' | 'retired'>): number {
+export function rankOf({ id, retired }: Pick<IndexedVersion, 'id' | 'retired'>): number {
   return retired === 0 ? id : RETIRED_RANK + retired;
 }
 
@@ -46,18 +46,18 @@ export class ContentIndex {
     this.#storage = storage;
   }
 
-  insert(row: Indexed): void {
+  insert(row: IndexedVersion): void {
     this.#storage.run('INSERT INTO contents VALUES (0, ?, ?, ?)', ...keyOf(row));
     if (this.#recentCount !== undefined) this.#recentCount++;
   }
 
-  delete(row: Indexed): void {
+  delete(row: IndexedVersion): void {
     const key = keyOf(row);
     for (const level of LEVELS) this.#storage.run(DELETE, level, ...key);
     this.#storage.writeCount += WRITES_PER_DELETION;
   }
 
-  hasAll(rows: readonly Indexed[]): boolean {
+  hasAll(rows: readonly IndexedVersion[]): boolean {
     return this.#storage.query(MISSING, JSON.stringify(rows.map(keyOf))).length === 0;
   }
 
@@ -90,7 +90,7 @@ export class ContentIndex {
   }
 }
 
-function keyOf(row: Indexed): [number, number, number] {
+function keyOf(row: IndexedVersion): [number, number, number] {
   return [prefixOf(row.tree, row.hash), rankOf(row), row.rowid];
 }
 

@@ -163,7 +163,7 @@ export class Directories {
     this.moves = state.storage.table(MOVES);
   }
 
-  topOf(group: Group): Directory {
+  rootOf(group: Group): Directory {
     return this.#byId.get(group.number) ?? this.#cache(new Directory(this, group, null, null));
   }
 
@@ -178,7 +178,7 @@ export class Directories {
     const cached = this.#byId.get(id);
     if (cached !== undefined) return cached;
     const group = this.#state.groupsByNumber.get(id);
-    if (group !== undefined) return this.topOf(group);
+    if (group !== undefined) return this.rootOf(group);
     const row = this.table.first('id', 'id = ?', id);
     return row && this.#of(row);
   }
@@ -208,14 +208,14 @@ export class Directories {
 
   /** Returns the directory at a path, if any. @param path '' for the root. */
   find(group: Group, path: string): Directory | undefined {
-    let directory: Directory | undefined = this.topOf(group);
+    let directory: Directory | undefined = this.rootOf(group);
     if (path !== '') for (const name of path.split('/')) directory &&= this.child(directory, name);
     return directory;
   }
 
   /** Like `find`, but creates missing directories. They are deleted at the end of the command if they stay unused. */
   ensure(group: Group, path: string): Directory {
-    let directory = this.topOf(group);
+    let directory = this.rootOf(group);
     if (path === '') return directory;
     for (const name of path.split('/')) directory = this.child(directory, name) ?? this.#create(directory, name);
     return directory;
@@ -246,7 +246,7 @@ export class Directories {
       this.moves.insert({ tree, dir, revision: index, since, old_parent, old_name, author: stamp.by, at: stamp.at });
       state.count(directory.group, 'moves', 1);
     }
-    state.tallies.carry(directory, parent);
+    state.tallies.transfer(directory, parent);
     this.reshape(directory.parent!);
     this.vacate(directory.parent!);
     directory.parent = parent;

@@ -1,15 +1,15 @@
 // The display names of users, groups and the server. Invariant: a group's name is neither the name nor the id of another group, ignoring case.
 
-import type { Named } from '../../../codec/tracker/people-api.ts';
+import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
 import { TABLE } from './records.ts';
 
 export class DisplayName extends StateRecord {
-  readonly of: Named;
+  readonly of: NameSubject;
   readonly name: string;
 
-  constructor(of: Named, name: string) {
+  constructor(of: NameSubject, name: string) {
     super();
     this.of = of;
     this.name = name;
@@ -21,16 +21,16 @@ export class DisplayName extends StateRecord {
 }
 
 export class DisplayNames {
-  readonly #records: RecordStore;
+  readonly #records: RecordStorage;
   readonly #byKey = new Map<string, DisplayName>();
   /** Group ids by folded name. */
   readonly #groups = new Map<string, string>();
 
-  constructor(records: RecordStore) {
+  constructor(records: RecordStorage) {
     this.#records = records;
   }
 
-  get(of: Named): string | null {
+  get(of: NameSubject): string | null {
     return this.#byKey.get(keyOf(of))?.name ?? null;
   }
 
@@ -54,7 +54,7 @@ export class DisplayNames {
     this.#records.insert(record);
   }
 
-  delete(of: Named): void {
+  delete(of: NameSubject): void {
     const record = this.#byKey.get(keyOf(of));
     if (record === undefined) return;
     this.#byKey.delete(keyOf(of));
@@ -63,7 +63,7 @@ export class DisplayNames {
   }
 }
 
-function keyOf(of: Named): string {
+function keyOf(of: NameSubject): string {
   return 'id' in of ? `${of.kind}/${of.id}` : of.kind;
 }
 

@@ -1,13 +1,13 @@
 // Reads and changes the table `entries`. During a command each row is one object, and changes are buffered until a
 // query needs them or the command ends, so publishing a file costs one INSERT. Also maintains the quotas, the tallies
 // and the content index. Enforces no business rules.
-import { lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { leafName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
 import { LIMIT, type Parameter, StateDamageError, storedName } from '../storage/database.ts';
 import { paged } from '../storage/sequences.ts';
 import type { Table } from '../storage/table.ts';
-import { ContentIndex, IN_CONTENT_INDEX, type Indexed, prefixOf, rankOf } from './content-index.ts';
+import { ContentIndex, IN_CONTENT_INDEX, type IndexedVersion, prefixOf, rankOf } from './content-index.ts';
 import type { Directory } from './directories.ts';
 import { ENTRIES, ENTRY_KINDS, type Entry, type EntryRow, entryOfRow, type File, rowOf } from './entry.ts';
 import type { Daemon, Group } from './records.ts';
@@ -60,11 +60,11 @@ export class Entries {
   /** Returns the address of a path's rows, or undefined if nothing is stored in its directory. */
   place(group: Group, path: string): Place | undefined {
     const dir = this.#state.directories.find(group, parentOf(path));
-    return dir && { dir, leaf: lastName(path) };
+    return dir && { dir, leaf: leafName(path) };
   }
 
   ensurePlace(group: Group, path: string): Place {
-    return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: lastName(path) };
+    return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: leafName(path) };
   }
 
   /** Records that the directory is new, so that lookups in it need no query. */
@@ -129,7 +129,7 @@ export class Entries {
   children({ id }: Directory, from = ''): Generator<Entry> {
     const condition = `dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
     return paged<Entry>((last, limit) =>
-      this.select('place', condition, id, storedName(last ? behind(last.leaf) : from), limit),
+      this.select('place', condition, id, storedName(last ? nameAfter(last.leaf) : from), limit),
     );
   }
 
@@ -157,7 +157,7 @@ export class Entries {
     const { files } = this.#twinsOf(group, hash);
     if (files !== null) return yield* files.sort(hasOldRules(this.#state) ? byNameAndAge : byRank);
     for (let [after, limit] = [-1, 1]; ; limit = Math.min(8 * limit, 512)) {
-      const page = this.twinsAfter(group, hash, after, limit);
+      const page = this.pageWithContent(group, hash, after, limit);
       if (page === undefined) return;
       yield* page.files;
       after = page.until;
@@ -186,7 +186,7 @@ export class Entries {
    * Returns the versions with this content in the next `limit` ranks, and the last of these ranks; undefined at the
    * end.
    */
-  twinsAfter(group: Group, hash: string, after: number, limit: number): { files: File[]; until: number } | undefined {
+  pageWithContent(group: Group, hash: string, after: number, limit: number): { files: File[]; until: number } | undefined {
     this.write();
     const until = this.contents.ranks(prefixOf(group.number, hash), after, limit).at(-1);
     return until === undefined
@@ -286,7 +286,7 @@ export class Entries {
   }
 
   /** Throws StateDamageError unless the content index has these rows. */
-  verifyIndexed(rows: readonly Indexed[]): void {
+  verifyIndexed(rows: readonly IndexedVersion[]): void {
     if (!this.contents.hasAll(rows.filter(({ hash }) => hash !== '')))
       throw new StateDamageError('the content index lacks a row');
   }
@@ -405,7 +405,7 @@ export class Entries {
 }
 
 /** Returns the least string that sorts after a name. Names have no control characters. */
-export function behind(name: string): string {
+export function nameAfter(name: string): string {
   return `${name}\x01`;
 }
 

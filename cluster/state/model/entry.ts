@@ -188,7 +188,7 @@ export function isHiddenName(name: string): boolean {
 }
 
 /** Reports whether the entry's path is valid. Moving a directory may make a deleted entry's path too long. */
-export function isReachable({ dir, path }: Entry): boolean {
+export function hasValidPath({ dir, path }: Entry): boolean {
   return dir.lastMove === 0 || pathProblem(path) === null;
 }
 

@@ -1,8 +1,8 @@
 // The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the gateway's sessions.
-import type { LINK_DOUBTS, LINK_LOSSES, LinkMakers, LinkMode, Suspension } from '../../../codec/tracker/link-api.ts';
-import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import type { LINK_TRUST_SUSPENSIONS, LINK_ENTRY_SUSPENSIONS, LinkMakers, LinkMode, LinkSuspension } from '../../../codec/tracker/link-api.ts';
+import { type Compare, compareText, SortedList } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
 import type { Entry } from './entry.ts';
 import { type Group, type Session, type StoredPassword, TABLE, type User } from './records.ts';
 
@@ -65,8 +65,8 @@ export class Link extends StateRecord {
    * The link is suspended if this or the next field is set. While `loss` is null, a link that is not fixed has its
    * entry at its path.
    */
-  loss: (typeof LINK_LOSSES)[number] | null = null;
-  doubt: (typeof LINK_DOUBTS)[number] | null = null;
+  loss: (typeof LINK_ENTRY_SUSPENSIONS)[number] | null = null;
+  doubt: (typeof LINK_TRUST_SUSPENSIONS)[number] | null = null;
   losses: LinkLosses = { isPartial: false, purged: 0 };
   /** What has arrived through an upload link. */
   files = 0;
@@ -77,7 +77,7 @@ export class Link extends StateRecord {
     this.terms = terms;
   }
 
-  get suspension(): Suspension | null {
+  get suspension(): LinkSuspension | null {
     return this.doubt ?? this.loss;
   }
 
@@ -165,17 +165,17 @@ const bySessionEnd: Compare<Session, Session> = (a, b) =>
 /** `State.gateway`. As in state.ts, mutators keep the stored rows and the indexes consistent, and enforce no rules. */
 export class GatewayRecords {
   readonly links = new Map<string, Link>();
-  readonly linksByEnd = new Ordered<Link, Link>(byLinkEnd);
+  readonly linksByExpiry = new SortedList<Link, Link>(byLinkEnd);
   /** Browser and WebDAV sessions. */
-  readonly sessionsByEnd = new Ordered<Session, Session>(bySessionEnd);
+  readonly sessionsByExpiry = new SortedList<Session, Session>(bySessionEnd);
   /** The paths that an entry has left during the current command, in groups with links. Not stored or hashed. */
   readonly vacated = new Map<Group, Set<string>>();
   /** Likewise: the paths, before the command, of the entries that a folder reports as replaced. */
   readonly replaced = new Map<Group, Set<string>>();
   /** Likewise: the directories to which an entry of another one has returned. */
   readonly entered = new Map<Group, Set<string>>();
-  readonly #records: RecordStore;
-  readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
+  readonly #records: RecordStorage;
+  readonly #linksByGroup = new Map<string, SortedList<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
   readonly #policies = new Map<string, LinkPolicy>();
   /** Spool sessions by the gateway's key. */
@@ -184,7 +184,7 @@ export class GatewayRecords {
   #keys: GatewayKeys | null = null;
   #lastPurge: LastPurge | null = null;
 
-  constructor(records: RecordStore) {
+  constructor(records: RecordStorage) {
     this.#records = records;
   }
 
@@ -263,11 +263,11 @@ export class GatewayRecords {
     link.terms = { ...link.terms, ...target, revision: link.terms.group.tree?.revision ?? 0 };
   }
 
-  setEnd(link: Link, end: Pick<LinkTerms, 'endsAt' | 'expiresAt'>): void {
+  setExpiry(link: Link, end: Pick<LinkTerms, 'endsAt' | 'expiresAt'>): void {
     this.#records.update(link);
-    this.linksByEnd.delete(link);
+    this.linksByExpiry.delete(link);
     link.terms = { ...link.terms, ...end };
-    this.linksByEnd.insert(link, link);
+    this.linksByExpiry.insert(link, link);
   }
 
   setComputer(link: Link, computer: string): void {
@@ -306,11 +306,11 @@ export class GatewayRecords {
 
   addLink(link: Link): void {
     const { id, group, maker } = link.terms;
-    const ofGroup = this.#linksByGroup.get(group.id) ?? new Ordered<Link, string>(byId);
+    const ofGroup = this.#linksByGroup.get(group.id) ?? new SortedList<Link, string>(byId);
     this.#linksByGroup.set(group.id, ofGroup);
     ofGroup.insert(id, link);
     this.links.set(id, link);
-    this.linksByEnd.insert(link, link);
+    this.linksByExpiry.insert(link, link);
     this.#countLink(maker, 1);
     this.#records.insert(link);
   }
@@ -322,7 +322,7 @@ export class GatewayRecords {
     ofGroup.delete(id);
     if (ofGroup.size === 0) this.#linksByGroup.delete(group.id);
     this.links.delete(id);
-    this.linksByEnd.delete(link);
+    this.linksByExpiry.delete(link);
     this.#countLink(maker, -1);
   }
 
@@ -333,7 +333,7 @@ export class GatewayRecords {
 
   addSession(session: Session): void {
     const { fingerprint } = session.daemon;
-    if (session.gateway!.kind !== 'spool') return void this.sessionsByEnd.insert(session, session);
+    if (session.gateway!.kind !== 'spool') return void this.sessionsByExpiry.insert(session, session);
     const spools = [...this.spoolsOf(fingerprint), session];
     this.#spools.set(
       fingerprint,
@@ -343,7 +343,7 @@ export class GatewayRecords {
 
   removeSession(session: Session): void {
     const { fingerprint } = session.daemon;
-    if (session.gateway!.kind !== 'spool') return void this.sessionsByEnd.delete(session);
+    if (session.gateway!.kind !== 'spool') return void this.sessionsByExpiry.delete(session);
     const others = this.spoolsOf(fingerprint).filter((other) => other !== session);
     if (others.length > 0) this.#spools.set(fingerprint, others);
     else this.#spools.delete(fingerprint);

@@ -1,7 +1,7 @@
 // Work that may be too much for one command. The command that causes it starts a job and does its first part. While jobs remain, the leader
 // logs `expire`, and each of those commands continues the job whose turn it is (job-runner.ts). Progress is counted in rows, never in time,
 // so all trackers stop at the same row.
-import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import { TABLE } from './records.ts';
@@ -68,8 +68,8 @@ const byKey: Compare<Job, JobKey> = (job, key) =>
   compareText(job.subject, key.subject);
 
 export class Jobs {
-  readonly byKey = new Ordered<Job, JobKey>(byKey);
-  readonly byTurn = new Ordered<Job, Job>((job, other) => job.turn - other.turn || byKey(job, other));
+  readonly byKey = new SortedList<Job, JobKey>(byKey);
+  readonly byTurn = new SortedList<Job, Job>((job, other) => job.turn - other.turn || byKey(job, other));
   /** The jobs that the current command has started. */
   readonly started: Job[] = [];
 

@@ -1,6 +1,6 @@
 // The records of which daemons keep which groups, their order, and their mutators.
 
-import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/ordered.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import { type Daemon, type DaemonKey, type Group, TABLE, type User } from './records.ts';
@@ -32,7 +32,7 @@ export class Keeper extends StateRecord implements KeeperKey {
 }
 
 export class Keepers {
-  readonly #keepers = new Ordered<Keeper, KeeperKey>(byGroupAndDaemon);
+  readonly #keepers = new SortedList<Keeper, KeeperKey>(byGroupAndDaemon);
   readonly #groups = new Map<Daemon, Set<Group>>();
 
   get size(): number {
@@ -59,7 +59,7 @@ export class Keepers {
   }
 
   /** Reports whether any of the user's daemons keeps a group. */
-  areOf(user: User): boolean {
+  hasUser(user: User): boolean {
     if (this.size === 0) return false;
     for (const daemon of user.daemons.values()) if (this.#groups.has(daemon)) return true;
     return false;

@@ -1,7 +1,7 @@
 // The records of operators and suspended accounts. access/operator.ts defines what the role allows.
 
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
 import { TABLE, type User } from './records.ts';
 
 export class Operator extends StateRecord {
@@ -47,11 +47,11 @@ export class SuspendedAccount extends StateRecord {
 }
 
 export class Operators {
-  readonly #records: RecordStore;
+  readonly #records: RecordStorage;
   readonly #roles = new Map<User, Operator>();
   readonly #suspensions = new Map<User, SuspendedAccount>();
 
-  constructor(records: RecordStore) {
+  constructor(records: RecordStorage) {
     this.#records = records;
   }
 

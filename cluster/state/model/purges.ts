@@ -1,6 +1,6 @@
 // What was purged from each group. These rows never expire, and name paths as text, because they outlive the directories.
 import { parentOf } from '../../../codec/group-path.ts';
-import { pastMarkOf } from '../base/past-contents.ts';
+import { pastPrefixOf } from '../base/past-contents.ts';
 import type { Stored, Table } from '../storage/table.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
@@ -65,9 +65,9 @@ export class Purges {
   }
 
   /** Reports whether a content with this hash prefix was purged at any path. */
-  hasMark({ number, tree }: Group, mark: string): boolean {
+  hasPrefix({ number, tree }: Group, prefix: string): boolean {
     const condition = 'tree = ? AND hash >= ? AND hash < ? LIMIT 1';
-    return Boolean(tree?.purgeCount) && this.table.first('key', condition, number, mark, `${mark}g`) !== undefined;
+    return Boolean(tree?.purgeCount) && this.table.first('key', condition, number, prefix, `${prefix}g`) !== undefined;
   }
 
   /**
@@ -85,7 +85,7 @@ export class Purges {
 
   #rowsAt(group: Group, hash: string, path: string): Stored<typeof PURGES>[] {
     if (!group.tree?.purgeCount) return [];
-    return [...new Set([hash, pastMarkOf(hash)])].flatMap((key) => this.#row(group, key, path) ?? []);
+    return [...new Set([hash, pastPrefixOf(hash)])].flatMap((key) => this.#row(group, key, path) ?? []);
   }
 
   #row({ number }: Group, hash: string, path: string): Stored<typeof PURGES> | undefined {

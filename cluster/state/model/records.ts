@@ -9,7 +9,7 @@
  */
 
 import type { Address } from '../../../codec/ids.ts';
-import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/ordered.ts';
 import type { Role } from '../log/types.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
@@ -71,7 +71,7 @@ export interface StoredPassword {
 
 export const byGroup: Compare<Group, string> = (group, id) => compareText(group.id, id);
 const byMember: Compare<Member, string> = (member, userId) => compareText(member.user.id, userId);
-const byRequest: Compare<Request, string> = (request, userId) => compareText(request.user.id, userId);
+const byRequest: Compare<JoinRequest, string> = (request, userId) => compareText(request.user.id, userId);
 const byDaemon: Compare<Daemon, string> = (daemon, fingerprint) => compareText(daemon.fingerprint, fingerprint);
 
 /** Names a daemon of a user. */
@@ -86,9 +86,9 @@ export function keyOfDaemon({ user, fingerprint }: DaemonKey): string {
 }
 
 /** A read-only empty list, shared by all groups until their first join request (state.ts). */
-export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
+export const NO_REQUESTS = new SortedList<JoinRequest, string>(byRequest);
 const NO_FOLDERS: readonly Folder[] = [];
-export const requestList = () => new Ordered<Request, string>(byRequest);
+export const requestList = () => new SortedList<JoinRequest, string>(byRequest);
 
 export class User extends StateRecord {
   readonly id: string;
@@ -106,7 +106,7 @@ export class User extends StateRecord {
 
   /** Derived: the user's groups, in no particular order. */
   readonly groups = new Set<Group>();
-  readonly daemons = new Ordered<Daemon, string>(byDaemon);
+  readonly daemons = new SortedList<Daemon, string>(byDaemon);
   ownedGroups = 0;
   readonly invitations = new Map<string, Invitation>();
   /** Counts computers' sessions only. */
@@ -161,7 +161,7 @@ export class Group extends StateRecord {
   everyoneEdits = false;
 
   /** Derived. */
-  readonly members = new Ordered<Member, string>(byMember);
+  readonly members = new SortedList<Member, string>(byMember);
   /** The store's membership. The store may read the group, but appears in no list or count of members. */
   storeMember: Member | null = null;
   storeChoice: StoreChoice | null = null;
@@ -202,7 +202,7 @@ export class Group extends StateRecord {
 /**
  * The counted kinds of row. `entries` are files, directories and symlinks; `spans` excludes those that a snapshot pins.
  */
-export const COUNTED = [
+export const COUNTED_KINDS = [
   'files',
   'entries',
   'tombstones',
@@ -214,11 +214,11 @@ export const COUNTED = [
   'fetches',
   'moves',
 ] as const;
-export type Counted = (typeof COUNTED)[number];
+export type CountedKind = (typeof COUNTED_KINDS)[number];
 
-type Counts = Record<Counted, number>;
+type Counts = Record<CountedKind, number>;
 
-export const noCounts = (): Counts => Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
+export const noCounts = (): Counts => Object.fromEntries(COUNTED_KINDS.map((name) => [name, 0])) as Counts;
 
 export class GroupCounts extends StateRecord implements Counts {
   readonly group: Group;
@@ -243,11 +243,11 @@ export class GroupCounts extends StateRecord implements Counts {
   }
 
   override get isBlank(): boolean {
-    return this.forgottenAt + this.trimmedTo === 0 && COUNTED.every((name) => this[name] === 0);
+    return this.forgottenAt + this.trimmedTo === 0 && COUNTED_KINDS.every((name) => this[name] === 0);
   }
 
   row(): Row {
-    return [TABLE.counts, this.group.id, this.forgottenAt, this.trimmedTo, ...COUNTED.map((name) => this[name])];
+    return [TABLE.counts, this.group.id, this.forgottenAt, this.trimmedTo, ...COUNTED_KINDS.map((name) => this[name])];
   }
 }
 
@@ -292,7 +292,7 @@ export class Member extends StateRecord {
   }
 }
 
-export class Request extends StateRecord {
+export class JoinRequest extends StateRecord {
   readonly group: Group;
   readonly user: User;
   /** Unix ms. */

@@ -45,7 +45,7 @@ export class Revisions {
   }
 
   /** Returns the last revision made at or before that time, or 0 if none is known. */
-  madeBy({ number }: Group, atMs: number): number {
+  latestAt({ number }: Group, atMs: number): number {
     const condition = 'tree = ? AND at <= ? ORDER BY at DESC, revision DESC LIMIT 1';
     return Math.max(
       ...[this.#table, this.#old].map((table) => table.first('time', condition, number, atMs)?.revision ?? 0),
@@ -56,10 +56,10 @@ export class Revisions {
    * Returns the last revision made before `atMs`. It precedes the first revision from `atMs` on, even if a new leader's
    * clock was behind.
    */
-  madeBefore(group: Group, atMs: number): number {
+  latestBefore(group: Group, atMs: number): number {
     const condition = 'tree = ? AND at >= ? ORDER BY at, revision LIMIT 1';
     const later = [this.#table, this.#old].flatMap((table) => table.first('time', condition, group.number, atMs) ?? []);
-    return Math.min(this.madeBy(group, atMs - 1), ...later.map(({ revision }) => revision - 1));
+    return Math.min(this.latestAt(group, atMs - 1), ...later.map(({ revision }) => revision - 1));
   }
 
   /** Deletes the revisions before `below`, within the command's budget. @returns whether all are gone. */

@@ -1,7 +1,7 @@
 // The records of authenticator apps and login codes. access/second-factor.ts has the checks on them.
 
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
 import { TABLE, type User } from './records.ts';
 
 export class Authenticator extends StateRecord {
@@ -68,12 +68,12 @@ export class LoginCode extends StateRecord {
 }
 
 export class SecondFactors {
-  readonly #records: RecordStore;
+  readonly #records: RecordStorage;
   readonly #apps = new Map<User, Authenticator>();
   readonly #codes = new Map<string, LoginCode>();
   readonly #codesByUser = new Map<User, readonly LoginCode[]>();
 
-  constructor(records: RecordStore) {
+  constructor(records: RecordStorage) {
     this.#records = records;
   }
 
@@ -81,7 +81,7 @@ export class SecondFactors {
     return this.#apps.get(user);
   }
 
-  setApp(app: Authenticator): void {
+  setAuthenticator(app: Authenticator): void {
     this.removeAuthenticatorOf(app.user);
     this.#apps.set(app.user, app);
     this.#records.insert(app);

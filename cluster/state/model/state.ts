@@ -7,11 +7,9 @@
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { invariant } from '../base/bytes.ts';
-import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
-import { Ordered } from '../base/ordered.ts';
+import { FILES_PER_USER_DEFAULT, JOB_ROWS_PER_COMMAND, GROUPS_PER_USER_RULES_1 } from '../base/limits.ts';
 import type { Sha256, UserLimits } from '../log/types.ts';
 import type { Database } from '../storage/database.ts';
-import { RecordStore } from '../storage/record-store.ts';
 import { Storage } from '../storage/storage.ts';
 import { AppPasswords } from './app-passwords.ts';
 import { Audit } from './audit.ts';
@@ -24,37 +22,20 @@ import { Events } from './events.ts';
 import { GatewayRecords } from './gateway-records.ts';
 import { Jobs } from './jobs.ts';
 import { Keepers } from './keepers.ts';
-import type { ManifestSource } from './manifests.ts';
-import { Manifests, noManifests } from './manifests.ts';
+import { type ManifestSource, Manifests, noManifests } from './manifests.ts';
 import { Operators } from './operators.ts';
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import { Purges } from './purges.ts';
-import type { Counted, Redemption } from './records.ts';
-import {
-  byGroup,
-  COUNTED,
-  Daemon,
-  type Device,
-  type Exclusion,
-  type Group,
-  type Invitation,
-  type Member,
-  NO_REQUESTS,
-  noCounts,
-  type Request,
-  requestList,
-  type Session,
-  type StoredPassword,
-  type User,
-} from './records.ts';
+import { type Redemption, byGroup, Daemon, type Device, type Exclusion, type Group, type Invitation, type Member, NO_REQUESTS, noCounts, requestList, type Session, type StoredPassword, type User, type CountedKind, COUNTED_KINDS, type JoinRequest } from './records.ts';
 import { Revisions } from './revisions.ts';
 import { SecondFactors } from './second-factors.ts';
 import { SharerSets } from './sharers.ts';
 import { Spans } from './spans.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
-import type { Day } from './tree-records.ts';
-import { byFolder, byLockEnd, type Folder, type FolderKey, type Lock } from './tree-records.ts';
+import { byFolder, type Folder, type FolderKey, type Lock, type DailyCheckpoint, byLockExpiry } from './tree-records.ts';
+import { SortedList } from '../base/ordered.ts';
+import { RecordStorage } from '../storage/record-store.ts';
 
 /** What the stored head has besides the tables' sums. */
 export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits' | 'convertedAt'> & {
@@ -63,7 +44,7 @@ export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits
 
 export class State extends Callers {
   readonly storage: Storage;
-  readonly records: RecordStore;
+  readonly records: RecordStorage;
   readonly directories: Directories;
   readonly entries: Entries;
   readonly sharerSets: SharerSets;
@@ -80,7 +61,7 @@ export class State extends Callers {
   readonly displayNames: DisplayNames;
   readonly audit: Audit;
 
-  limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
+  limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_RULES_1, filesPerUser: FILES_PER_USER_DEFAULT };
   /** Null while DEFAULT_POLICY applies. */
   #policy: Policy | null = null;
 
@@ -88,16 +69,16 @@ export class State extends Callers {
   readonly users = new Map<string, User>();
   store: StoreAccount | null = null;
   readonly groups = new Map<string, Group>();
-  readonly groupsInOrder = new Ordered<Group, string>(byGroup);
+  readonly groupsInOrder = new SortedList<Group, string>(byGroup);
   readonly groupsByNumber = new Map<number, Group>();
   /** Row counts summed over all groups. */
   readonly totals = noCounts();
   readonly keepers = new Keepers();
-  readonly locks = new Ordered<Lock, Lock>(byLockEnd);
+  readonly locks = new SortedList<Lock, Lock>(byLockExpiry);
   readonly jobs = new Jobs();
   /** One for each of the last 30 days, oldest first. */
-  readonly days: Day[] = [];
-  readonly folders = new Ordered<Folder, FolderKey>(byFolder);
+  readonly days: DailyCheckpoint[] = [];
+  readonly folders = new SortedList<Folder, FolderKey>(byFolder);
   readonly sessions = new Map<string, Session>();
   /** A daemon has one session at most. A gateway's spools are not here. */
   readonly sessionsByFingerprint = new Map<string, Session>();
@@ -119,7 +100,7 @@ export class State extends Callers {
   constructor(database: Database) {
     super();
     this.storage = new Storage(database);
-    this.records = new RecordStore(this.storage);
+    this.records = new RecordStorage(this.storage);
     this.directories = new Directories(this);
     this.entries = new Entries(this);
     this.sharerSets = new SharerSets(this);
@@ -181,7 +162,7 @@ export class State extends Callers {
     this.storage.writeHead<Head>({ index, now, elapsed, version, limits, convertedAt, lastDirectory });
   }
 
-  count(group: Group, what: Counted, by: number): void {
+  count(group: Group, what: CountedKind, by: number): void {
     if (!this.changedGroups.has(group)) {
       this.changedGroups.add(group);
       this.records.update(group.counts);
@@ -316,7 +297,7 @@ export class State extends Callers {
     this.groupsByNumber.delete(group.number);
     this.changedGroups.delete(group);
     this.records.delete(group.counts);
-    for (const what of COUNTED) this.totals[what] -= group.counts[what];
+    for (const what of COUNTED_KINDS) this.totals[what] -= group.counts[what];
   }
 
   setOwner(group: Group, owner: User): void {
@@ -352,14 +333,14 @@ export class State extends Callers {
     user.groups.delete(group);
   }
 
-  addRequest(request: Request): void {
+  addRequest(request: JoinRequest): void {
     const { group } = request;
     if (group.requests === NO_REQUESTS) group.requests = requestList();
     group.requests.insert(request.user.id, request);
     this.records.insert(request);
   }
 
-  removeRequest(request: Request): void {
+  removeRequest(request: JoinRequest): void {
     this.records.delete(request);
     const { requests } = request.group;
     requests.delete(request.user.id);

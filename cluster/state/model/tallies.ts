@@ -35,7 +35,7 @@ type Delta = Key & Pick<Tally, 'count' | 'mebibytes' | 'bytes' | 'metadata'>;
 const MIB = 2 ** 20;
 
 /** Returns the total size in bytes of what the tallies count. */
-export function sizeOf(tallies: readonly Tally[]): number {
+export function talliedSize(tallies: readonly Tally[]): number {
   const size = tallies.reduce((sum, { mebibytes, bytes }) => sum + mebibytes * MIB + bytes, 0);
   return Math.min(size, Number.MAX_SAFE_INTEGER);
 }
@@ -66,7 +66,7 @@ export class Tallies {
   }
 
   /** Transfers a directory's tallies to its new parent, just before the move. No changes may be pending. */
-  carry(directory: Directory, parent: Directory): void {
+  transfer(directory: Directory, parent: Directory): void {
     for (const tally of this.of(directory)) {
       add(this.#pending, directory.parent!, tally, -1);
       add(this.#pending, parent, tally, 1);

@@ -72,7 +72,7 @@ export class Lock extends StateRecord {
   }
 }
 
-export const byLockEnd: Compare<Lock, Lock> = (lock, key) =>
+export const byLockExpiry: Compare<Lock, Lock> = (lock, key) =>
   lock.endsAt - key.endsAt || compareText(lock.tree.group.id, key.tree.group.id) || lock.entry - key.entry;
 
 /** A named revision. */
@@ -158,7 +158,7 @@ export class Folder extends StateRecord implements FolderKey {
 }
 
 /** A daily checkpoint of the log index. The history before it expires once the checkpoint is 30 days old. */
-export class Day extends StateRecord {
+export class DailyCheckpoint extends StateRecord {
   readonly index: number;
   /** `State.elapsed` at that index. */
   readonly elapsed: number;

@@ -67,7 +67,7 @@ export function limitVersions(state: State): void {
 }
 
 /** Evicts the user's oldest versions if the user's files exceed the metadata quota. */
-export function makeMetadataRoom(state: State, user: User): void {
+export function enforceMetadataQuota(state: State, user: User): void {
   const { metadataPerUser } = state.policy;
   if (!hasOldRules(state) || state.version < RULES_SINCE.fileVersions) return;
   if (user.metadataBytes <= metadataPerUser || user.retiredBytes === 0) return;
@@ -192,9 +192,9 @@ export function limitTombstones(state: State, tree: Tree): void {
  * Evicts the oldest events beyond the per-group limits, then beyond the global limit, after a command's events were
  * added.
  */
-export function limitEvents(state: State, told: readonly StateEvent[]): void {
+export function limitEvents(state: State, emitted: readonly StateEvent[]): void {
   const { events, totals } = state;
-  for (const id of new Set(told.map((event) => ('group_id' in event ? event.group_id : null)))) {
+  for (const id of new Set(emitted.map((event) => ('group_id' in event ? event.group_id : null)))) {
     const group = id === null ? undefined : state.groups.get(id);
     if (group === undefined) continue;
     const { counts, number } = group;

@@ -7,7 +7,7 @@ import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { dropFile, endShare, setPublisher } from '../rules/files/files.ts';
-import { makeMetadataRoom } from './count-limits.ts';
+import { enforceMetadataQuota } from './count-limits.ts';
 
 export function endSharesSingly(tx: Transaction, group: Group, user: User): void {
   const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(tx.state, group, daemon) }));
@@ -39,15 +39,15 @@ export function allFilesOf(state: State, { number }: Group): File[] {
 }
 
 /** Reassigns the user's files, symlinks and directories to the owners of their groups. */
-export function bequeathAtOnce(state: State, user: User): void {
-  const heirs = new Set<User>();
+export function reassignEntriesAtOnce(state: State, user: User): void {
+  const nextOwners = new Set<User>();
   for (const group of user.metadataBytes === 0 ? [] : state.groupsInOrder.items()) {
     const current = state.entries.select('feed', 'retired = 0 AND tree = ? AND owner = ?', group.number, user.id);
     const retired = state.entries.select('versions', 'stage = 2 AND tree = ? AND owner = ?', group.number, user.id);
     for (const entry of [...current, ...retired]) {
       setPublisher(state, entry, group.owner);
-      if (entry.kind === 'file') heirs.add(group.owner);
+      if (entry.kind === 'file') nextOwners.add(group.owner);
     }
   }
-  for (const nextOwner of heirs) makeMetadataRoom(state, nextOwner);
+  for (const nextOwner of nextOwners) enforceMetadataQuota(state, nextOwner);
 }

@@ -1,12 +1,12 @@
 // The migration at the entry that enables rules 2: it converts the state that release 0.1.0's log produced.
 
-import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from '../base/limits.ts';
+import { GROUPS_PER_USER_RULES_1, GROUPS_PER_USER_DEFAULT } from '../base/limits.ts';
 import type { State } from '../model/state.ts';
 import { rememberDevice } from '../rules/accounts/accounts.ts';
 
 /** Migrates the state to rules 2. `state.version` is already 2. */
 export function beginRules2(state: State): void {
-  if (state.limits.groupsPerUser === GROUPS_PER_USER_AT_FIRST) {
+  if (state.limits.groupsPerUser === GROUPS_PER_USER_RULES_1) {
     state.limits = { ...state.limits, groupsPerUser: GROUPS_PER_USER_DEFAULT };
   }
   // Clear the failed-login counters, which a wrong clock could make permanent and anyone could fill.

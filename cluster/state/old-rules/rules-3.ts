@@ -10,7 +10,7 @@ import {
 import { withPast } from '../base/past-contents.ts';
 import { Policy } from '../model/policy.ts';
 import type { State } from '../model/state.ts';
-import { makeParents, newIdentity, treeOf } from '../tree/tree.ts';
+import { makeParents, newIdentity, ensureTree } from '../tree/tree.ts';
 import { allFilesOf } from './leaving.ts';
 
 /** What release 0.3.0 gives a new cluster: files and metadata of one user, and entries in all. */
@@ -27,7 +27,7 @@ export function beginRules3(state: State, before: number): void {
   }
   for (const group of state.groupsInOrder.items()) {
     if (group.counts.files + group.counts.versions === 0) continue;
-    treeOf(state, group);
+    ensureTree(state, group);
     // `a` sorts before `a∕b`, so a file keeps a path that is also a parent.
     for (const file of allFilesOf(state, group)) {
       makeParents(state, file, { maker: null, origin: 0 });

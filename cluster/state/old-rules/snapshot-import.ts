@@ -24,7 +24,7 @@ import { compareDaemons, type Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { Lock } from '../model/tree-records.ts';
 import { addLock } from '../rules/files/locks.ts';
-import { damaged, Found, known, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
+import { damageError, RecordResolver, requireRecord, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
 import { addSpan } from '../tree/timeline.ts';
 
 const FORMAT_MAX = 2;
@@ -100,7 +100,7 @@ type VersionRow = readonly [
 export class SnapshotImport {
   readonly #state: State;
   readonly #sha256: Sha256;
-  readonly #found: Found;
+  readonly #found: RecordResolver;
   readonly #loaders: ReadonlyMap<unknown, Loader<unknown>>;
   /** The sets of sharers by their numbers in the snapshot, and the members so far of the next one. */
   readonly #sets: Sharer[][] = [];
@@ -114,18 +114,18 @@ export class SnapshotImport {
   constructor(state: State, sha256: Sha256) {
     this.#state = state;
     this.#sha256 = sha256;
-    this.#found = new Found(state);
+    this.#found = new RecordResolver(state);
     const released = RECORD_LOADERS.filter(({ table }) => table < TABLE.daemon);
     this.#loaders = new Map([...released, ...this.#fileLoaders()].map((one) => [one.table, one]));
   }
 
   /** Imports the next chunk. @throws UnknownCommandError if a newer program wrote the snapshot. */
   push(chunk: Uint8Array, manifests: ManifestSource): void {
-    if (this.#hasEnded) throw damaged('it goes on after its end');
+    if (this.#hasEnded) throw damageError('it goes on after its end');
     const document = read(() => documentOf(chunk));
     if (document[0] === 'end') {
       const [, digest] = read(() => checkSchema(document, endSchema, 'snapshot end'));
-      if (digest.join() !== this.#digest.join()) throw damaged('its bytes are not those that were written');
+      if (digest.join() !== this.#digest.join()) throw damageError('its bytes are not those that were written');
       this.#hasEnded = true;
       return;
     }
@@ -139,7 +139,7 @@ export class SnapshotImport {
   }
 
   finish(): void {
-    if (!this.#hasEnded || this.#rowsLeft !== 0) throw damaged('it ends early');
+    if (!this.#hasEnded || this.#rowsLeft !== 0) throw damageError('it ends early');
   }
 
   #readHead(document: unknown): void {
@@ -168,7 +168,7 @@ export class SnapshotImport {
         OLD_TABLE.entry,
         ['text', 'text', 'count', 'count', 'count', 'count', 'text', 'text', 'text', 'text', 'count'],
         (_, [, group, path, revision, code, id, origin, target, maker, past, by, at]) => {
-          const kind = known(ENTRY_KINDS[code]);
+          const kind = requireRecord(ENTRY_KINDS[code]);
           const publisher = maker === '' ? null : found.user(maker);
           this.#addEntry(group, path, { kind, revision, id, origin, target, publisher, past, stamp: { by, at } });
         },
@@ -195,7 +195,7 @@ export class SnapshotImport {
           const [ended, end_author, end_at, exact_until, exact_until_at] = rest;
           const { group } = found.tree(groupId);
           const { dir, leaf: name } = this.#placeOf(group, path);
-          const kind = ENTRY_KINDS.indexOf(known(ENTRY_KINDS.find((other) => other === kindName)));
+          const kind = ENTRY_KINDS.indexOf(requireRecord(ENTRY_KINDS.find((other) => other === kindName)));
           const [hash, target] = kindName === 'file' ? [hex(content), ''] : ['', content];
           addSpan(state, group, {
             dir: dir.id,
@@ -270,7 +270,7 @@ export class SnapshotImport {
         const last = this.#nextSet.at(-1);
         const daemon = found.daemon(user, fingerprint);
         if (number !== this.#sets.length || (last && compareDaemons(last.daemon, daemon) >= 0)) {
-          throw damaged('a sharer is out of place');
+          throw damageError('a sharer is out of place');
         }
         this.#nextSet.push({ daemon, complete });
       }),
@@ -280,8 +280,8 @@ export class SnapshotImport {
           this.#nextSet = [];
         }
         const file = this.#version(group, name, retired);
-        if (file.sharers.size > 0) throw damaged('a version has two sets of sharers');
-        state.entries.update(file, { sharers: state.sharerSets.of(file.group, known(this.#sets[number])) });
+        if (file.sharers.size > 0) throw damageError('a version has two sets of sharers');
+        state.entries.update(file, { sharers: state.sharerSets.of(file.group, requireRecord(this.#sets[number])) });
       }),
       loader(
         OLD_TABLE.event,
@@ -297,7 +297,7 @@ export class SnapshotImport {
   #addEntry(groupId: string, path: string, fields: Partial<Entry> & Pick<Entry, 'kind' | 'revision' | 'stamp'>): void {
     const { group } = this.#found.tree(groupId);
     const { dir, leaf } = this.#placeOf(group, path);
-    if (this.#state.entries.current({ dir, leaf })) throw damaged('a path has two entries');
+    if (this.#state.entries.current({ dir, leaf })) throw damageError('a path has two entries');
     const kind = fields.kind === 'file' ? 'removed' : fields.kind;
     this.#state.entries.add(Object.assign(new Entry(dir, leaf, kind, null), fields, { kind }));
     this.#state.revisions.add(group, fields.revision, fields.stamp.at);
@@ -313,7 +313,7 @@ export class SnapshotImport {
     Object.assign(file, { content, version, by, publishedAt, retired, retiredAt, removed }, attributes);
     const entry = retired === 0 ? entries.current(file) : undefined;
     if (entry !== undefined) {
-      if (entry.kind !== 'removed') throw damaged('a file has the path of another entry');
+      if (entry.kind !== 'removed') throw damageError('a file has the path of another entry');
       const { revision, stamp, id, origin, past } = entry;
       Object.assign(file, { revision, stamp, id, origin, past });
       entries.delete(entry);
@@ -324,12 +324,12 @@ export class SnapshotImport {
   #version(groupId: string, name: string, retired: number): File {
     const { entries } = this.#state;
     const group = this.#found.group(groupId);
-    if (retired === 0) return known(entries.file(group, name));
-    return known(entries.versions(entries.place(group, pathOfFileName(name))).find((file) => file.retired === retired));
+    if (retired === 0) return requireRecord(entries.file(group, name));
+    return requireRecord(entries.versions(entries.place(group, pathOfFileName(name))).find((file) => file.retired === retired));
   }
 
   #placeOf(group: Group, path: string): Place {
-    if (path.split('/').includes('')) throw damaged('a path has an empty name');
+    if (path.split('/').includes('')) throw damageError('a path has an empty name');
     return this.#state.entries.ensurePlace(group, path);
   }
 }
@@ -345,24 +345,24 @@ export function manifestsIn(chunk: Uint8Array): string[] {
 }
 
 function documentOf(chunk: Uint8Array): unknown[] {
-  if (chunk.length > CHUNK_BYTES_MAX) throw damaged('a chunk is too large');
+  if (chunk.length > CHUNK_BYTES_MAX) throw damageError('a chunk is too large');
   return decodeCbor(chunk, chunkSchema, 'snapshot chunk');
 }
 
 function rowsOf([name, rows, ...more]: readonly unknown[]): unknown[][] {
   if (name === 'rows' && more.length === 0 && Array.isArray(rows) && rows.every(Array.isArray)) return rows;
-  throw damaged('a chunk is not one of rows');
+  throw damageError('a chunk is not one of rows');
 }
 
 function hex(text: unknown): string {
   if (typeof text === 'string' && /^([0-9a-f]{40}|[0-9a-f]{64})$/.test(text)) return text;
-  throw damaged('a hash is not one');
+  throw damageError('a hash is not one');
 }
 
 function read<T>(decode: () => T): T {
   try {
     return decode();
   } catch (error) {
-    throw isMtError(error, 'PROTOCOL') ? damaged(error.message) : error;
+    throw isMtError(error, 'PROTOCOL') ? damageError(error.message) : error;
   }
 }

@@ -9,7 +9,7 @@ import type { State } from '../model/state.ts';
 import { flatPrefixAt } from '../tree/path-history.ts';
 import { ActivityReader } from './activity-reader.ts';
 import { PAGE_BYTES_MAX, ROW_BYTES_MAX } from './timeline-queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** Rows per page. Each takes a few queries, while an event that the filter drops takes none. */
 const PAGE_ROWS_MAX = 250;
@@ -24,7 +24,7 @@ const RECENT_EXAMINED_MAX = 4_000;
 const FILE_CHANGES: ReadonlySet<string> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
 
 export function listActivity(state: State, actor: Actor, query: ActivityQuery): ActivityPage {
-  const group = syncedGroup(state, actor, query.group_id);
+  const group = requireSyncedGroup(state, actor, query.group_id);
   const reader = new ActivityReader(state, group, query.before ?? AFTER_ALL_EVENTS, query.after ?? undefined);
   const rows: Activity[] = [];
   let bytes = 0;

@@ -1,6 +1,6 @@
 // Reads a group's events backwards, as changes to entries. An event has only the path at its time, so its entry is
 // looked up in the tree's history. That pairs the two events of a rename, and shows whether the file was purged since.
-import { fileNameOfPath, lastName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { fileNameOfPath, leafName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
 import type { Entry } from '../model/entry.ts';
 import type { EventKey, HistoryEvent } from '../model/events.ts';
@@ -9,7 +9,7 @@ import type { State } from '../model/state.ts';
 import { type PathState, stateOf, stateOfPath } from '../tree/path-history.ts';
 import { describeEvent } from './version-queries.ts';
 
-export interface Change {
+export interface EntryActivity {
   readonly event: HistoryEvent;
   /** '' if the event concerns no entry. */
   readonly path: string;
@@ -43,7 +43,7 @@ export class ActivityReader {
    * Yields the changes, newest first.
    * @param wants a filter on events. Only one of a rename's two events needs to pass.
    */
-  *changes(examinedMax: number, wants: (event: HistoryEvent) => boolean): Generator<Change> {
+  *changes(examinedMax: number, wants: (event: HistoryEvent) => boolean): Generator<EntryActivity> {
     while (this.#examinedCount < examinedMax && this.#peek(0)) {
       const removal = this.#pairedRemoval();
       const event = this.#take();
@@ -55,7 +55,7 @@ export class ActivityReader {
     }
   }
 
-  describe(change: Change): Activity {
+  describe(change: EntryActivity): Activity {
     const { event, path, from, subject } = change;
     const is_directory = subject?.kind === 'directory';
     return {
@@ -68,7 +68,7 @@ export class ActivityReader {
     };
   }
 
-  #changeOf(event: HistoryEvent, removal: HistoryEvent | undefined): Change {
+  #changeOf(event: HistoryEvent, removal: HistoryEvent | undefined): EntryActivity {
     const { type, file, log_index: revision } = event;
     if (file === '' || type === 'purged') return { event, path: '', from: null, subject: null };
     const path = pathOfFileName(file);
@@ -87,17 +87,17 @@ export class ActivityReader {
   }
 
   /** Returns the move of the outermost directory that carried this entry, or else the entry's own move. */
-  #outermostMove(move: Change): Change {
+  #outermostMove(move: EntryActivity): EntryActivity {
     const { event } = move;
     const path = parentOf(move.path);
     const from = parentOf(move.from!);
-    if (path === '' || from === '' || lastName(move.path) !== lastName(move.from!)) return move;
+    if (path === '' || from === '' || leafName(move.path) !== leafName(move.from!)) return move;
     const subject = this.#stateAt(path, event.log_index);
     const hasMoved = subject !== null && subject.id === this.#stateAt(from, event.log_index - 1)?.id;
     return hasMoved ? this.#outermostMove({ event, path, from, subject }) : move;
   }
 
-  #isAtFileOf({ event, path, from }: Change): boolean {
+  #isAtFileOf({ event, path, from }: EntryActivity): boolean {
     const removal = this.#pairedRemoval();
     if (removal?.log_index !== event.log_index) return false;
     const added = pathOfFileName(this.#peek(0)!.file);
@@ -121,7 +121,7 @@ export class ActivityReader {
    * Returns the change's entry as it is now. A file restored from the Trash has a new id, but continues its name's
    * versions.
    */
-  #presentEntry({ event, path, subject }: Change): Entry | undefined {
+  #presentEntry({ event, path, subject }: EntryActivity): Entry | undefined {
     if (subject === null) return undefined;
     const { entries } = this.#state;
     const same = subject.entry ?? entries.withId(this.#group, subject.id);
@@ -134,7 +134,7 @@ export class ActivityReader {
    * Reports whether the change's entry was purged since. A purge deletes a file's spans under all of its names, so an
    * earlier event without a subject counts as purged.
    */
-  #isPurged({ event, path, subject }: Change): boolean {
+  #isPurged({ event, path, subject }: EntryActivity): boolean {
     const { entries, purges } = this.#state;
     const group = this.#group;
     if (path === '' || (group.tree?.purged ?? 0) < event.log_index) return false;

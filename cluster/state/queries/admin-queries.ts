@@ -2,11 +2,11 @@
 
 import type { User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { nextOf, type PageParams } from './queries.ts';
+import { nextPageKey, type PageParams } from './queries.ts';
 import { storedField } from './store-queries.ts';
 
 /** Returns a page of all accounts except the store's, by name. */
-export function everyUser(state: State, { after, limit }: PageParams, nowMs: number) {
+export function listUsersForAdmin(state: State, { after, limit }: PageParams, nowMs: number) {
   const users = nextByName(state.users, after, limit);
   return {
     users: users.map((user) => ({
@@ -21,7 +21,7 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
       last_seen: lastSeenOf(state, user, nowMs),
       ...state.displayNames.field('user', user.id),
     })),
-    next: nextOf(users, limit, ({ id }) => id),
+    next: nextPageKey(users, limit, ({ id }) => id),
   };
 }
 
@@ -31,7 +31,7 @@ export function lastSeenOf(state: State, user: User, nowMs: number): number | nu
 }
 
 /** Returns a page of all groups, by name. */
-export function everyGroup(state: State, { after, limit }: PageParams) {
+export function listGroupsForAdmin(state: State, { after, limit }: PageParams) {
   const groups = state.groupsInOrder.page(after, limit);
   return {
     groups: groups.map((group) => ({
@@ -42,7 +42,7 @@ export function everyGroup(state: State, { after, limit }: PageParams) {
       ...storedField(state, group),
       ...state.displayNames.field('group', group.id),
     })),
-    next: nextOf(groups, limit, ({ id }) => id),
+    next: nextPageKey(groups, limit, ({ id }) => id),
   };
 }
 

@@ -12,7 +12,7 @@ import { isPastDate } from '../model/clock.ts';
 import type { Entry } from '../model/entry.ts';
 import type { State } from '../model/state.ts';
 import { lockRowOf } from '../tree/lock-records.ts';
-import { entryLike } from '../tree/similar-names.ts';
+import { findIgnoringCase } from '../tree/similar-names.ts';
 import type { LinkScope } from './link-queries.ts';
 
 /** The minimum interval between logged uses of an app password. */
@@ -21,7 +21,7 @@ const USE_NOTED_MS = 3_600_000;
 const NEW_FILE_MS = 24 * 3_600_000;
 
 /** An app password that is in force, and the present path of its directory. */
-export interface OpenApp {
+export interface ResolvedAppPassword {
   readonly app: AppPassword;
   readonly root: string;
   /** Since this revision, the directory has had that path. */
@@ -33,16 +33,16 @@ export interface OpenApp {
  * @param secretHash in hex.
  * @throws MtError BAD_CREDENTIALS, whether it is wrong, expired or revoked.
  */
-export function requireApp(state: State, secretHash: string, elapsedMs: number, nowMs = 0): OpenApp {
+export function requireAppPassword(state: State, secretHash: string, elapsedMs: number, nowMs = 0): ResolvedAppPassword {
   const app = state.appPasswords.get(secretHash);
   const isOver = app !== undefined && app.terms.endsAt > 0 && app.terms.endsAt <= elapsedMs;
-  const open = app && !isOver && !isPastDate(app.terms, nowMs) && openApp(state, app);
+  const open = app && !isOver && !isPastDate(app.terms, nowMs) && resolveAppPassword(state, app);
   if (open) return open;
   throw new MtError('BAD_CREDENTIALS', 'This app password is wrong or has ended', 'Make a new one.');
 }
 
 /** Resolves an app password's directory, or returns null if that is gone. */
-export function openApp(state: State, app: AppPassword): OpenApp | null {
+export function resolveAppPassword(state: State, app: AppPassword): ResolvedAppPassword | null {
   const { group, entry, revision } = app.terms;
   if (!state.isApplying) state.directories.limitCache();
   if (entry === 0) return { app, root: '', revision };
@@ -52,7 +52,7 @@ export function openApp(state: State, app: AppPassword): OpenApp | null {
 }
 
 /** Returns the app password's read scope, which equals that of a link to the newest content of its directory. */
-export function scopeOf({ app: { terms }, root, revision }: OpenApp): LinkScope {
+export function scopeOf({ app: { terms }, root, revision }: ResolvedAppPassword): LinkScope {
   const { group, user: maker, fingerprint, secretHash: id } = terms;
   return { terms: { id, group, maker, fingerprint, mode: 'newest', path: root, isDirectory: true, revision } };
 }
@@ -74,11 +74,11 @@ export function isOwnNewFile(app: AppPassword, { writer, by, publishedAt }: Entr
   return writer === app.writer && by === app.terms.user.id && nowMs - publishedAt <= NEW_FILE_MS;
 }
 
-export function isUseDue({ usedAt }: AppPassword, nowMs: number): boolean {
+export function shouldRecordUse({ usedAt }: AppPassword, nowMs: number): boolean {
   return nowMs - usedAt >= USE_NOTED_MS;
 }
 
-export function appViewOf(state: State, { app, root }: OpenApp, nowMs: number): AppView {
+export function appViewOf(state: State, { app, root }: ResolvedAppPassword, nowMs: number): AppView {
   const { user, group, firstPath } = app.terms;
   const isVacant = firstPath !== root && state.entries.at(group, firstPath) === undefined;
   return {
@@ -87,7 +87,7 @@ export function appViewOf(state: State, { app, root }: OpenApp, nowMs: number): 
     path: root,
     former_path: isVacant ? firstPath : null,
     may_write: mayWrite(app),
-    is_use_due: isUseDue(app, nowMs),
+    is_use_due: shouldRecordUse(app, nowMs),
     ...(app.terms.isAddOnly && { add: true }),
     team: group.tree?.team ?? false,
     rules: group.tree?.rules.map(({ pattern }) => pattern) ?? [],
@@ -104,7 +104,7 @@ export function pathBelow(root: string, path: string): string {
   throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
 }
 
-export function statForApp(state: State, { app, root }: OpenApp, relative: string): AppStat {
+export function statForApp(state: State, { app, root }: ResolvedAppPassword, relative: string): AppStat {
   const { group, entry: id } = app.terms;
   const may_write = mayWrite(app);
   if (relative === '') {
@@ -113,7 +113,7 @@ export function statForApp(state: State, { app, root }: OpenApp, relative: strin
   }
   const path = pathBelow(root, relative);
   const parent = parentOf(path) === '' ? { kind: 'directory', id: 0 } : state.entries.at(group, parentOf(path));
-  const like = entryLike(state, group, path);
+  const like = findIgnoringCase(state, group, path);
   return {
     may_write,
     directory: parent?.kind === 'directory' ? parent.id : null,
@@ -125,7 +125,7 @@ export function statForApp(state: State, { app, root }: OpenApp, relative: strin
 /** Returns the app password's row in the list of its user's computers. */
 export function appRowOf(state: State, app: AppPassword): TrackedComputer {
   const { user, group, fingerprint, name, firstPath, isWritable, expiresAt } = app.terms;
-  const path = openApp(state, app)?.root ?? firstPath;
+  const path = resolveAppPassword(state, app)?.root ?? firstPath;
   return {
     user_id: user.id,
     fingerprint,

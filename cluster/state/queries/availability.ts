@@ -2,7 +2,7 @@
 import type { Availability } from '../../../codec/tracker/path-rpc.ts';
 import type { File } from '../model/entry.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
-import { leftOf, type MissingPiecesOf } from './queries.ts';
+import { remainingPiecesOf, type ServablePiecesOf } from './queries.ts';
 
 export type AvailabilityOf = (file: File | undefined) => Availability;
 
@@ -10,7 +10,7 @@ export type AvailabilityOf = (file: File | undefined) => Availability;
  * Returns a memoising availability check, valid for one read. It uses heartbeats too, since the log still lists the
  * holder of a single share whose file was edited.
  */
-export function makeAvailabilityOf(missingPiecesOf: MissingPiecesOf): AvailabilityOf {
+export function makeAvailabilityOf(servablePiecesOf: ServablePiecesOf): AvailabilityOf {
   // Most files of a directory have the same sharers, of whom there may be thousands.
   const onlineOf = new Map<SharerSet, readonly Sharer[]>();
   return (file) => {
@@ -19,7 +19,7 @@ export function makeAvailabilityOf(missingPiecesOf: MissingPiecesOf): Availabili
     const online =
       onlineOf.get(sharers) ?? sharers.values().filter(({ complete, daemon }) => complete && daemon.session?.online);
     onlineOf.set(sharers, online);
-    if (online.some((sharer) => leftOf(file, sharer, missingPiecesOf) !== 0)) return 'online';
+    if (online.some((sharer) => remainingPiecesOf(file, sharer, servablePiecesOf) !== 0)) return 'online';
     return online.length < sharers.completeCount ? 'offline' : 'gone';
   };
 }

@@ -5,8 +5,8 @@ import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { fileInfo, fileMeant, type Located, locatedFor } from './locating.ts';
-import { type MissingPiecesOf, noMissingPieces } from './queries.ts';
+import { fileInfo, resolveVersion, type LocatedFile, locatedFor } from './locating.ts';
+import { type ServablePiecesOf, allPiecesServable } from './queries.ts';
 
 /** The most cached versions: about 5 MiB. */
 const REMEMBERED_MAX = 5_000;
@@ -18,27 +18,27 @@ const remembered = new WeakMap<State, { readonly index: number; readonly files: 
  * Returns a caching form of `locateFile`, valid until the next command.
  * @param daemon must belong to a member of the group.
  */
-export function batchLocator(state: State, group: Group, daemon: Daemon, missingPiecesOf: MissingPiecesOf) {
+export function batchLocator(state: State, group: Group, daemon: Daemon, servablePiecesOf: ServablePiecesOf) {
   const before = remembered.get(state);
   const files =
     before?.index === state.index && before.files.size < REMEMBERED_MAX ? before.files : new Map<string, File>();
   remembered.set(state, { index: state.index, files });
-  const bySharers = new Map<SharerSet, Located>();
+  const bySharers = new Map<SharerSet, LocatedFile>();
   return ({
     file_name,
     manifest_hash,
   }: {
     readonly file_name: string;
     readonly manifest_hash: Uint8Array;
-  }): Located => {
+  }): LocatedFile => {
     const key = `${group.number} ${toHex(manifest_hash)} ${file_name}`;
-    const file = files.get(key) ?? fileMeant(state, daemon, { group_id: group.id, file_name, manifest_hash });
+    const file = files.get(key) ?? resolveVersion(state, daemon, { group_id: group.id, file_name, manifest_hash });
     if (file.retired === 0) files.set(key, file);
     const alike = bySharers.get(file.sharers);
     if (alike !== undefined) return { ...alike, file: fileInfo(file) };
-    const located = locatedFor(daemon, file, missingPiecesOf);
+    const located = locatedFor(daemon, file, servablePiecesOf);
     // A shortfall makes the sources differ between files with the same holders.
-    if (missingPiecesOf === noMissingPieces) bySharers.set(file.sharers, located);
+    if (servablePiecesOf === allPiecesServable) bySharers.set(file.sharers, located);
     return located;
   };
 }

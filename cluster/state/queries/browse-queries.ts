@@ -7,7 +7,7 @@ import {
   PageSelector,
   type Sortable,
   sortKeyOf,
-  wordsOf,
+  searchTermsOf,
 } from '../../../codec/entry-order.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import { compareText } from '../base/ordered.ts';
@@ -18,9 +18,9 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
-import { copiesOf, type GroupParams, type MissingPiecesOf, noMissingPieces, seedersOnline } from './queries.ts';
+import { copiesOf, type GroupParams, type ServablePiecesOf, allPiecesServable, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** The entries that one call ranks, and the names that it searches. Each takes about 20 ms. */
 export const RANKED_PER_CALL = 25_000;
@@ -53,9 +53,9 @@ export function browse(
   state: State,
   actor: Actor,
   { group_id, from, ...query }: GroupParams & { readonly from: string | null } & EntryQuery,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const selector = new PageSelector<Place>(query);
   let total = 0;
   let resume: string | null = null;
@@ -69,7 +69,7 @@ export function browse(
       ? search(state, group, query, from)
       : childrenOf(state, state.directories.find(group, query.text), query, from ?? '');
     const { names, areDirectories, values, dirs } = range;
-    const words = isSearch ? wordsOf(query.text) : null;
+    const words = isSearch ? searchTermsOf(query.text) : null;
     let dir: Place['dir'] | undefined;
     let matches: ((leaf: string) => boolean) | null = null;
     for (let step = 0; step < names.length; step++) {
@@ -89,7 +89,7 @@ export function browse(
   }
   const { items, hasMore } = selector.page();
   const entries = items.flatMap((place) => state.entries.live(place) ?? []);
-  return { entries: entries.map((entry) => describe(state, entry, missingPiecesOf)), has_more: hasMore, total, resume };
+  return { entries: entries.map((entry) => describe(state, entry, servablePiecesOf)), has_more: hasMore, total, resume };
 }
 
 /** Selects each column as one JSON text, which costs half as much as an array for each row. @param rows a subquery with these columns. */
@@ -143,7 +143,7 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
     number,
     ...first,
   );
-  const patterns = wordsOf(text).map((word) => `%${word.replace(/[%_\\]/g, '\\$&')}%`);
+  const patterns = searchTermsOf(text).map((word) => `%${word.replace(/[%_\\]/g, '\\$&')}%`);
   // LIKE ignores the case of ASCII letters only, so every other name is a candidate.
   const mayMatch = [...patterns.map(() => "name LIKE ? ESCAPE '\\'"), 'octet_length(name) > length(name)'].join(' OR ');
   const rows = `SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value, dir, revision ${range}
@@ -165,7 +165,7 @@ function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: E
   return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
 }
 
-function describe(state: State, entry: Entry, missingPiecesOf: MissingPiecesOf): ListedEntry {
+function describe(state: State, entry: Entry, servablePiecesOf: ServablePiecesOf): ListedEntry {
   const { kind, pathRevision: revision } = entry;
   const listed = { ...columnsOf(entry), revision, file: null };
   if (kind === 'link') return { ...listed, kind };
@@ -179,8 +179,8 @@ function describe(state: State, entry: Entry, missingPiecesOf: MissingPiecesOf):
       publisher: file.publisher.id,
       sha1: file.content.sha1,
       piece_count: file.content.pieceCount,
-      copies: copiesOf(file, missingPiecesOf),
-      seeders: seedersOnline(file, missingPiecesOf),
+      copies: copiesOf(file, servablePiecesOf),
+      seeders: seedersOnline(file, servablePiecesOf),
     },
   };
 }

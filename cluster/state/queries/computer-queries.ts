@@ -3,29 +3,21 @@
 import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
-import {
-  isRetiredFrom,
-  manages,
-  noSuchComputer,
-  requireComputer,
-  requireManaged,
-  requirePeopleRules,
-  requireSession,
-} from '../access/guards.ts';
-import { isProtected } from '../access/second-factor.ts';
+import { isRetiredFrom, noSuchComputer, requireComputer, requirePeopleRules, requireSession, isGroupManager, requireManagedMember } from '../access/guards.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
-import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
-import { isFolderMissing, receives } from '../tree/folders.ts';
+import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
-import { type Alone, aloneByGroup, aloneIn, type DamagedIn, type Holders } from './copy-queries.ts';
+import { type DamagedIn, type Holders, type SoleCopies, soleCopiesByGroup, soleCopiesIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
-import { membersGroup, nextOf, noMissingPieces, type PageParams } from './queries.ts';
+import { type PageParams, requireGroupAsMember, nextPageKey, allPiecesServable } from './queries.ts';
+import { isSecondFactorRequired } from '../access/second-factor.ts';
+import { nameAfter } from '../model/entries.ts';
 
 /** Rows per page if they contain paths. The page fits in a frame even with the longest paths. */
 const ROWS_WITH_PATHS_MAX = 100;
@@ -37,22 +29,22 @@ interface Scope extends PageParams {
 /** Returns a page of the caller's or a group's computers. @param nowMs reported as `last_seen` for online computers. */
 export function listComputers(state: State, actor: Actor, { group_id, after, limit }: Scope, nowMs = state.now) {
   const { user } = requireSession(state, actor).daemon;
-  const group = group_id === null ? null : membersGroup(state, actor, group_id);
+  const group = group_id === null ? null : requireGroupAsMember(state, actor, group_id);
   const sorted = computerRowsOf(state, user, group, nowMs).filter(({ key }) => key > (after ?? ''));
   const size = sorted.some(({ key }) => key.endsWith('/app')) ? Math.min(limit, ROWS_WITH_PATHS_MAX) : limit;
   const page = sorted.slice(0, size);
-  return { computers: page.map(({ row }) => row()), next: nextOf(page, size, ({ key }) => key) };
+  return { computers: page.map(({ row }) => row()), next: nextPageKey(page, size, ({ key }) => key) };
 }
 
 /** Returns the user's computers and app passwords, or those that the user may see in a group, sorted by page key. */
 export function computerRowsOf(state: State, user: User, group: Group | null, nowMs: number) {
   const all = group
-    ? computersIn(state, group, manages(group, user))
+    ? computersIn(state, group, isGroupManager(group, user))
     : user.daemons
         .items()
         .filter((daemon) => daemon.session !== null || isProof(state, daemon) || takesPartAnywhere(state, daemon));
   const apps = group
-    ? state.appPasswords.in(group.id).filter(({ terms }) => terms.user === user || manages(group, user))
+    ? state.appPasswords.in(group.id).filter(({ terms }) => terms.user === user || isGroupManager(group, user))
     : state.appPasswords.of(user.id);
   return [
     ...all.map((daemon) => ({ key: keyOfDaemon(daemon), row: () => rowOf(state, daemon, group, nowMs) })),
@@ -67,7 +59,7 @@ export function computerRowsOf(state: State, user: User, group: Group | null, no
  * able to find and retire it.
  */
 function isProof(state: State, { device, user }: Daemon): boolean {
-  return device !== null && isProtected(state, user);
+  return device !== null && isSecondFactorRequired(state, user);
 }
 
 function takesPartAnywhere(state: State, daemon: Daemon): boolean {
@@ -124,7 +116,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
  */
 function stateOf({ folders }: Daemon, group: Group): FolderState | null {
   const [folder] = folders
-    .filter((one) => one.group === group && receives(one.mode))
+    .filter((one) => one.group === group && isReceivingMode(one.mode))
     .sort((a, b) => b.seenAt - a.seenAt || compareText(a.id, b.id));
   if (folder === undefined) return null;
   if (folder.state !== null && folder.state !== 'up_to_date') return folder.state;
@@ -138,27 +130,27 @@ export function listOnlyCopies(
   state: State,
   actor: Actor,
   { group_id, user_id, fingerprint, after, limit }: Scope & { readonly user_id: string; readonly fingerprint: string },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
   requirePeopleRules(state, 'Retiring a computer');
   const { daemon: caller } = requireSession(state, actor);
-  const group = group_id === null ? null : membersGroup(state, actor, group_id);
+  const group = group_id === null ? null : requireGroupAsMember(state, actor, group_id);
   if (group === null && user_id !== caller.user.id) throw noSuchComputer(null);
-  const user = group && user_id !== caller.user.id ? requireManaged(group, caller.user, user_id).user : caller.user;
+  const user = group && user_id !== caller.user.id ? requireManagedMember(group, caller.user, user_id).user : caller.user;
   const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
   const page = new FilePage<File>(actor, limit);
   const isApp = state.appPasswords.withKey(user.id, fingerprint).length > 0;
   if (isApp && user.daemons.get(fingerprint) === undefined) return { files: [], next: null };
   const computer = requireComputer(user, fingerprint, group_id);
-  for (const alone of aloneByGroup(
+  for (const alone of soleCopiesByGroup(
     state,
     computer,
-    missingPiecesOf,
+    servablePiecesOf,
     withReleased(state, () => []),
   )) {
     const isMeant = group ? alone.groupId === group.id : !isRetiredFrom(state.groups.get(alone.groupId)!, caller);
     if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
-    for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
+    for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {
       if (page.isFull) break;
       page.add(file, file.name);
     }
@@ -180,15 +172,15 @@ export function listLastCopies(
   state: State,
   actor: Actor,
   { group_id, user_id, fingerprint, after, limit }: Leavers,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   damagedIn: DamagedIn = () => [],
 ) {
   const { user: caller } = requireSession(state, actor).daemon;
-  const group = membersGroup(state, actor, group_id);
-  const user = user_id === caller.id ? caller : requireManaged(group, caller, user_id).user;
-  const alone = lastCopiesOf(state, group, { user, fingerprint }, missingPiecesOf, withReleased(state, damagedIn));
+  const group = requireGroupAsMember(state, actor, group_id);
+  const user = user_id === caller.id ? caller : requireManagedMember(group, caller, user_id).user;
+  const alone = lastCopiesOf(state, group, { user, fingerprint }, servablePiecesOf, withReleased(state, damagedIn));
   const page = new FilePage<File>(actor, limit);
-  for (const file of alone.files(after ? behind(after) : '')) {
+  for (const file of alone.files(after ? nameAfter(after) : '')) {
     if (page.isFull) break;
     page.add(file, file.name);
   }
@@ -203,9 +195,9 @@ export function lastCopiesOf(
   state: State,
   group: Group,
   { user, fingerprint }: { readonly user: User; readonly fingerprint: string | null },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   damagedIn: DamagedIn = () => [],
-): Alone {
+): SoleCopies {
   // A spool passes to the group's owner, and so stays while the group does.
   const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
   // The store leaves the group with the last member.
@@ -213,22 +205,22 @@ export function lastCopiesOf(
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
-  return aloneOn(state, group, { own, leaver: fingerprint === null ? user : undefined }, missingPiecesOf, damagedIn);
+  return soleCopiesOn(state, group, { own, leaver: fingerprint === null ? user : undefined }, servablePiecesOf, damagedIn);
 }
 
 /**
  * Returns the current files that only these daemons have. A keeper whose folder is missing does not count as a copy.
  */
-export function aloneOn(
+export function soleCopiesOn(
   state: State,
   group: Group,
   { own, leaver }: Omit<Holders, 'absent'>,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   damagedIn: DamagedIn = () => [],
-): Alone {
+): SoleCopies {
   const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
   const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
-  return aloneIn(state, group, { own, leaver, absent }, missingPiecesOf, damagedIn);
+  return soleCopiesIn(state, group, { own, leaver, absent }, servablePiecesOf, damagedIn);
 }
 
 /** Returns the current files of these groups that only the store has. */

@@ -18,8 +18,8 @@ import { groupsOf, isOnServer } from './offboarding.ts';
 import type { PageParams } from './queries.ts';
 import type { IsServer } from './receivers.ts';
 import { storeProblemField } from './store-problem.ts';
-import { storedOf } from './store-queries.ts';
-import { fileTallies, sumOf } from './totals.ts';
+import { fileTallies, sumTallies } from './totals.ts';
+import { storeStatusOf } from './store-queries.ts';
 
 /**
  * Rows per page, which fits in a frame even with the longest names and paths. Each of a person's groups counts as 1/50
@@ -40,7 +40,7 @@ export function roleOf(state: State, actor: Actor): { operator: boolean; app: bo
   return { operator, app, ...(operator && !app && proof.isByClusterKey && { can_set_up: true }) };
 }
 
-function hasUncountedApp(state: State, user: User): boolean {
+function hasUntrustedAuthenticator(state: State, user: User): boolean {
   const isOperator = state.operators.roleOf(user) !== undefined;
   return isOperator && state.factors.authenticatorOf(user) !== undefined && !hasOperatorAuthenticator(state, user);
 }
@@ -63,7 +63,7 @@ export function listPeople(state: State, actor: Actor, { part, ...params }: OfPa
       display_name: nameOf(user),
       operator: state.operators.roleOf(user) !== undefined,
       app: state.factors.authenticatorOf(user) !== undefined,
-      ...(hasUncountedApp(state, user) && { app_counts: false }),
+      ...(hasUntrustedAuthenticator(state, user) && { app_counts: false }),
       suspended_at: state.operators.suspensionOf(user)?.at ?? null,
       groups: groupsOf(user).map(({ id }) => id),
       last_seen: lastSeenOf(state, user, nowMs),
@@ -84,7 +84,7 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
   const { page, next } = pageOf(matching(), params, ({ id }) => id);
   const groups = page.map((group): OperatorGroup => {
     const tallies = fileTallies(state, { id: group.number });
-    const stored = storedOf(state, group) ?? null;
+    const stored = storeStatusOf(state, group) ?? null;
     const isThere = (sharers: number): boolean =>
       state.sharerSets
         .get(sharers)
@@ -101,7 +101,7 @@ export function listAllGroups(state: State, actor: Actor, { part, ...params }: O
       display_name: nameOf(group),
       owner: group.owner.id,
       members: group.members.size,
-      ...sumOf(tallies),
+      ...sumTallies(tallies),
       stored,
       ...storeProblemField(state, group),
       on_server: isServer === null && state.store === null ? null : isAll ? 'all' : there > 0 ? 'part' : 'none',

@@ -2,26 +2,26 @@
 // only.
 
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { ONLY_HERE_NAMED } from '../../../codec/limits.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
-import { behind } from '../model/entries.ts';
-import { type File, type Entry, isReachable } from '../model/entry.ts';
+import { type File, type Entry, hasValidPath } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { mapped, paged, mergeByKey } from '../storage/sequences.ts';
 import { isReleasing } from '../tree/holding-jobs.ts';
-import { allWith } from '../tree/versions.ts';
 import { type Walk, flatBranches, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { type FileParams, type GroupParams, holdersOf, leftOf, type MissingPiecesOf, managedFrom, membersGroup, noMissingPieces, type PageParams, treeSizeRow } from './queries.ts';
+import { type FileParams, type GroupParams, holdersOf, type PageParams, treeSizeRow, remainingPiecesOf, type ServablePiecesOf, managedGroupsOf, requireGroupAsMember, allPiecesServable } from './queries.ts';
 import { onePerComputer } from './store-queries.ts';
 import { copiesIn, fileTallies } from './totals.ts';
+import { ONLY_HERE_LISTED_MAX } from '../../../codec/limits.ts';
+import { nameAfter } from '../model/entries.ts';
+import { versionsWithContent } from '../tree/versions.ts';
 
 /** A cursor position before every log index. */
 const BEFORE_ALL = -1;
@@ -36,9 +36,9 @@ export function listContents(
     limit,
     file_names,
   }: PageParams & GroupParams & { readonly file_names?: readonly string[] | undefined },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const keepers = new Set(state.keepers.of(group).map((keeper) => keeper.daemon));
   const page = new FilePage<File>(actor, limit);
@@ -49,7 +49,7 @@ export function listContents(
   }
   return {
     contents: page.rows.map((file) => {
-      const holders = holdersOf(file, missingPiecesOf);
+      const holders = holdersOf(file, servablePiecesOf);
       const others = holders.filter((holder) => holder !== daemon);
       const kept = others.filter((holder) => keepers.has(holder));
       const { size, sha1, manifestHash } = file.content;
@@ -82,15 +82,15 @@ export function listOnlyHere(
   state: State,
   actor: Reader,
   { after, limit }: PageParams,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   damagedIn = noneDamaged,
 ) {
   const [afterGroup, afterName] =
     after === null ? ['', ''] : [after.slice(0, after.indexOf('/')), after.slice(after.indexOf('/') + 1)];
   const page = new FilePage<File>(actor, limit);
-  for (const alone of aloneByGroup(state, requireSession(state, actor).daemon, missingPiecesOf, damagedIn)) {
+  for (const alone of soleCopiesByGroup(state, requireSession(state, actor).daemon, servablePiecesOf, damagedIn)) {
     if (alone.groupId < afterGroup || page.isFull) continue;
-    for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
+    for (const file of alone.files(alone.groupId === afterGroup ? nameAfter(afterName) : '')) {
       if (page.isFull) break;
       page.add(file, file.name);
     }
@@ -103,23 +103,23 @@ export function overview(
   state: State,
   actor: Reader,
   _params: unknown,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   damagedIn = noneDamaged,
 ) {
   const { daemon } = requireSession(state, actor);
   const named: File[] = [];
   let only_here = 0;
   let requests = 0;
-  for (const alone of aloneByGroup(state, daemon, missingPiecesOf, damagedIn)) {
+  for (const alone of soleCopiesByGroup(state, daemon, servablePiecesOf, damagedIn)) {
     only_here += alone.count;
     for (const file of alone.files('')) {
       // Only a reader that does not see hidden files needs all of them read.
-      if (named.length === ONLY_HERE_NAMED && !actor.isLegacy) break;
+      if (named.length === ONLY_HERE_LISTED_MAX && !actor.isLegacy) break;
       if (!isVisible(file, actor)) only_here--;
-      else if (named.length < ONLY_HERE_NAMED) named.push(file);
+      else if (named.length < ONLY_HERE_LISTED_MAX) named.push(file);
     }
   }
-  for (const group of managedFrom(daemon)) requests += group.requests.size;
+  for (const group of managedGroupsOf(daemon)) requests += group.requests.size;
   return { only_here, files: named.map(placeOf), requests };
 }
 
@@ -128,12 +128,12 @@ export function countCopies(
   state: State,
   actor: Actor,
   { group_id, file_name, manifest_hash }: FileParams & { readonly manifest_hash: Uint8Array },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
-  const files = allWith(state, group, file_name, toHex(manifest_hash));
-  const others = new Set(files.flatMap((file) => holdersOf(file, missingPiecesOf)));
+  const files = versionsWithContent(state, group, file_name, toHex(manifest_hash));
+  const others = new Set(files.flatMap((file) => holdersOf(file, servablePiecesOf)));
   others.delete(daemon);
   const keepers = state.keepers.of(group).filter((keeper) => keeper.daemon !== daemon && isOnline(keeper.daemon));
   const kept = keepers.filter((keeper) => others.has(keeper.daemon));
@@ -141,7 +141,7 @@ export function countCopies(
 }
 
 /** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
-export function copyNumbers(state: State) {
+export function copyMetrics(state: State) {
   const { groups, keepers } = state;
   const files = { 1: 0, 2: 0, more: 0 };
   for (const group of groups.values()) {
@@ -173,7 +173,7 @@ function isAlone(
   state: State,
   file: File,
   { own, leaver, absent }: Holders,
-  missingPiecesOf: MissingPiecesOf,
+  servablePiecesOf: ServablePiecesOf,
 ): boolean {
   const counts = ({ complete, daemon }: Sharer): boolean =>
     complete && !absent.includes(daemon) && !isReleasing(state, file.group, daemon, file.content.manifestHash);
@@ -181,8 +181,8 @@ function isAlone(
   const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
   return (
     (isRetiredHolder(file.sharers, leaver) ||
-      shares.some((share) => isOwn(share) && leftOf(file, share, missingPiecesOf) !== 0)) &&
-    !shares.some((share) => !isOwn(share) && leftOf(file, share, missingPiecesOf) === null)
+      shares.some((share) => isOwn(share) && remainingPiecesOf(file, share, servablePiecesOf) !== 0)) &&
+    !shares.some((share) => !isOwn(share) && remainingPiecesOf(file, share, servablePiecesOf) === null)
   );
 }
 
@@ -195,35 +195,35 @@ function placeOf({ group, name }: File): { group_id: string; file_name: string }
 }
 
 /** The files of one group that only certain daemons have. */
-export interface Alone {
+export interface SoleCopies {
   readonly groupId: string;
   readonly count: number;
   /** Yields the files by name, starting at `from`. */
   files(from: string): Iterable<File>;
 }
 
-export function* aloneByGroup(
+export function* soleCopiesByGroup(
   state: State,
   daemon: Daemon,
-  missingPiecesOf: MissingPiecesOf,
+  servablePiecesOf: ServablePiecesOf,
   damagedIn: DamagedIn,
-): Generator<Alone> {
+): Generator<SoleCopies> {
   const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
   for (const group of groups.sort((a, b) => compareText(a.id, b.id)))
-    yield aloneIn(state, group, { own: [daemon], absent: [] }, missingPiecesOf, damagedIn);
+    yield soleCopiesIn(state, group, { own: [daemon], absent: [] }, servablePiecesOf, damagedIn);
 }
 
 /**
  * Returns the group's files that only `holders.own` have. The tallies show which sharer sets have no other complete
  * copy. The few files with missing pieces are checked one by one.
  */
-export function aloneIn(
+export function soleCopiesIn(
   state: State,
   group: Group,
   holders: Holders,
-  missingPiecesOf: MissingPiecesOf,
+  servablePiecesOf: ServablePiecesOf,
   damagedIn: DamagedIn,
-): Alone {
+): SoleCopies {
   const isOnlyCopy = (sharers: SharerSet): boolean => {
     const countOf = (daemons: readonly Daemon[]): number => daemons.filter((one) => sharers.get(one)?.complete).length;
     const ownCount = countOf(holders.own);
@@ -232,12 +232,12 @@ export function aloneIn(
   };
   const talliesIn = (directory: Directory) =>
     fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
-  const top = state.directories.topOf(group);
+  const top = state.directories.rootOf(group);
   const damaged = [...new Set(damagedIn(group.id))]
     .sort(compareText)
     .flatMap((name) => state.entries.file(group, name) ?? []);
   const exceptions = damaged.filter(
-    (file) => isAlone(state, file, holders, missingPiecesOf) !== isOnlyCopy(file.sharers),
+    (file) => isAlone(state, file, holders, servablePiecesOf) !== isOnlyCopy(file.sharers),
   );
   const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
   const source: Walk<Directory, File> = {
@@ -245,7 +245,7 @@ export function aloneIn(
     items: (directory, _prefix, from) => {
       const sets = [...new Set(talliesIn(directory).map(({ sharers }) => sharers))];
       return mapped(
-        grouped(
+        mergeByKey(
           sets.map((set) => sharedIn(state, directory, set, from)),
           ({ leaf }) => leaf,
         ),
@@ -265,7 +265,7 @@ export function aloneIn(
         counted === 0 ? [] : walk(source, top, '', from),
         exceptions.filter(({ name }) => name >= from),
       ];
-      for (const [file, exception] of grouped(sequences, ({ name }) => name)) if (exception === undefined) yield file!;
+      for (const [file, exception] of mergeByKey(sequences, ({ name }) => name)) if (exception === undefined) yield file!;
     },
   };
 }
@@ -279,7 +279,7 @@ function sharedIn(state: State, { id }: Directory, sharers: number, from: string
         condition,
         sharers,
         id,
-        storedName(last ? behind(last.leaf) : from),
+        storedName(last ? nameAfter(last.leaf) : from),
         limit,
       ) as File[],
   );
@@ -316,16 +316,16 @@ function* contentsOf(state: State, group: Group, from: Cursor): Generator<File> 
   const source: Walk<Directory, Entry[]> = {
     separator: '\u2215',
     items: (directory, _prefix, name) =>
-      grouped<Entry>(
+      mergeByKey<Entry>(
         [state.entries.versionsIn(directory, name), state.entries.children(directory, name)],
         ({ leaf }) => leaf,
       ),
     branches: (directory, key) => flatBranches(state, directory, key),
     keyOf: ([entry]) => entry!.name,
   };
-  for (const entries of walk(source, state.directories.topOf(group), '', from.name)) {
+  for (const entries of walk(source, state.directories.rootOf(group), '', from.name)) {
     yield* entries.filter(
-      (entry): entry is File => entry.kind === 'file' && isReachable(entry) && isBehind(entry, from),
+      (entry): entry is File => entry.kind === 'file' && hasValidPath(entry) && isBehind(entry, from),
     );
   }
 }

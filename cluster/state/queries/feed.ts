@@ -14,13 +14,13 @@ import type { Change, DirectoryMove } from '../../../codec/tracker/tree-rpc.ts';
 import { lockOf } from '../access/access.ts';
 import { fromHex } from '../base/bytes.ts';
 import { compareText } from '../base/ordered.ts';
-import { lostMarksOf } from '../base/past-contents.ts';
+import { lostPrefixesOf } from '../base/past-contents.ts';
 import type { Directory, Move } from '../model/directories.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { grouped, paged } from '../storage/sequences.ts';
+import { mergeByKey, paged } from '../storage/sequences.ts';
 
 /** The size limit of a page's changes. With the longest ignore rules (192 KiB), the page still fits in a frame. */
 const PAGE_BYTES_MAX = 272 * 1024;
@@ -29,7 +29,7 @@ const CHANGE_BYTES_MAX = 256;
 /** The bytes charged to a page for a skipped row, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
 /** Follows the revision in a cursor. A tracker of release 0.3.0 reads the rest as a path, and so repeats that revision from its start. */
-const CURSOR_MARK = '/\x01';
+const CURSOR_SEPARATOR = '/\x01';
 
 export interface FeedRequest {
   readonly since: number;
@@ -65,7 +65,7 @@ export function feedPage(state: State, group: Group, request: FeedRequest, rowsM
 }
 
 function onlyMoveAfter(state: State, { number, counts }: Group, since: number): DirectoryMove | undefined {
-  const moves = counts.moves === 0 ? [] : state.directories.moves.select('age', MOVES, number, since, 0, since, 2);
+  const moves = counts.moves === 0 ? [] : state.directories.moves.select('age', FEED_MOVES_SQL, number, since, 0, since, 2);
   if (moves.length !== 1) return undefined;
   const { dir, revision } = moves[0]!;
   const moved = state.directories.get(dir);
@@ -82,7 +82,7 @@ function pageFrom(state: State, group: Group, start: Position, rowsMax: number):
     bytes += change ? bytesOf(change) : SKIPPED_BYTES;
     if (bytes > PAGE_BYTES_MAX || changes.length === rowsMax) {
       const { revision, ...rest } = last;
-      next = revision + CURSOR_MARK + JSON.stringify(rest);
+      next = revision + CURSOR_SEPARATOR + JSON.stringify(rest);
       break;
     }
     if (change) changes.push(change);
@@ -98,7 +98,7 @@ function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
   const revision = Math.min(Number.parseInt(after, 10) || 0, Number.MAX_SAFE_INTEGER);
   try {
     return {
-      ...v.parse(positionSchema, JSON.parse(after.slice(after.indexOf(CURSOR_MARK) + CURSOR_MARK.length))),
+      ...v.parse(positionSchema, JSON.parse(after.slice(after.indexOf(CURSOR_SEPARATOR) + CURSOR_SEPARATOR.length))),
       revision,
     };
   } catch {
@@ -111,7 +111,7 @@ function* rowsFrom(state: State, { number }: Group, start: Position): Generator<
   const first = phase === 'rows' ? [revision, dirs[0]!, storedName(name)] : [revision + 1, 0, ''];
   const entries = paged<Entry>((last, limit) => {
     const key = last ? [last.revision, last.dir.id, storedName(last.leaf)] : first;
-    return state.entries.select('feed', ROWS, number, ...key, limit);
+    return state.entries.select('feed', FEED_ROWS_SQL, number, ...key, limit);
   });
   for (const entry of entries) {
     yield [{ floor, revision: entry.revision, phase: 'rows', dirs: [entry.dir.id], name: entry.leaf }, entry];
@@ -124,7 +124,7 @@ function* itemsFrom(state: State, group: Group, start: Position): Generator<Item
     const key = last ? [last.revision, last.dir + 1] : [revision, phase === 'rows' ? 0 : dirs[0]!];
     return group.counts.moves === 0
       ? []
-      : state.directories.moves.select('age', MOVES, group.number, ...key, floor, limit);
+      : state.directories.moves.select('age', FEED_MOVES_SQL, group.number, ...key, floor, limit);
   });
   let move = moves.next();
   for (const [position, entry] of rowsFrom(state, group, start)) {
@@ -198,7 +198,7 @@ function* subtree(
         return state.entries.select('place', IN_DIRECTORY, dir.id, stage, after, limit);
       }),
     );
-    for (const [entry] of grouped(stages, ({ leaf }) => leaf))
+    for (const [entry] of mergeByKey(stages, ({ leaf }) => leaf))
       yield [{ ...at, name: entry!.leaf }, expansion.changeOf(entry!, prefix)];
   }
   const nextChild = (from: number): number => state.storage.number(NEXT_CHILD, dir.id, from, dir.id, from);
@@ -268,7 +268,7 @@ function changeOf(entry: Entry): Change {
   const { path, kind, pathRevision: revision, content } = entry;
   if (kind === 'removed') return { ...REMOVAL, path, revision };
   const lock = lockOf(entry);
-  const lost = kind === 'file' ? lostMarksOf(entry.past) : [];
+  const lost = kind === 'file' ? lostPrefixesOf(entry.past) : [];
   return {
     path,
     kind: entry.treeSize === null ? kind : 'bundle',
@@ -288,8 +288,8 @@ function changeOf(entry: Entry): Change {
   };
 }
 
-export const ROWS = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
-export const MOVES = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
+export const FEED_ROWS_SQL = `retired = 0 AND tree = ? AND (revision, dir, name) > (?, ?, ?) ORDER BY revision, dir, name ${LIMIT}`;
+export const FEED_MOVES_SQL = `tree = ? AND (revision, dir) >= (?, ?) AND revision > ? ORDER BY revision, dir ${LIMIT}`;
 const IN_DIRECTORY = `dir = ? AND stage = ? AND name > ? ORDER BY name ${LIMIT}`;
 const NEXT_CHILD = `SELECT min(id) FROM (SELECT min(id) AS id FROM directories INDEXED BY directories_child WHERE parent = ? AND id >= ?
   UNION ALL SELECT min(dir) FROM moves INDEXED BY moves_child WHERE old_parent = ? AND dir >= ?)`;

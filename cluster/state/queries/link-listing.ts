@@ -3,7 +3,7 @@
 
 import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { mayLink, requireSession } from '../access/guards.ts';
+import { mayCreateLink, requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
@@ -11,11 +11,11 @@ import type { Link } from '../model/gateway-records.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { lossesOf } from '../tree/link-losses.ts';
-import { narrow, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { narrowScope, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
-import { aloneIn } from './copy-queries.ts';
+import { soleCopiesIn } from './copy-queries.ts';
 import { requireLinkIn } from './link-queries.ts';
-import { type GroupParams, membersGroup, noMissingPieces } from './queries.ts';
+import { type GroupParams, requireGroupAsMember, allPiecesServable } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
@@ -29,10 +29,10 @@ export function listLinks(
   state: State,
   actor: Actor,
   params: GroupParams & { readonly from: string | null; readonly check?: true | undefined },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   nowMs = 0,
 ) {
-  const group = membersGroup(state, actor, params.group_id);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const all = state.gateway
     .linksIn(group.id, params.from ?? undefined)
     .filter(({ terms }) => !isPastDate(terms, nowMs));
@@ -41,7 +41,7 @@ export function listLinks(
   for (const link of all) {
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
     const checked =
-      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(missingPiecesOf)) : null;
+      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(servablePiecesOf)) : null;
     const total = state.audit.totalOf(link.terms.id);
     const use = state.version >= RULES_SINCE.audit && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
     links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });
@@ -51,7 +51,7 @@ export function listLinks(
     links,
     next: all[links.length]?.terms.id ?? null,
     allow: state.gateway.makersIn(group.id),
-    may_link: mayLink(state, group, requireSession(state, actor).daemon.user),
+    may_link: mayCreateLink(state, group, requireSession(state, actor).daemon.user),
     may_live: state.version >= RULES_SINCE.liveLinks,
     gateway_url: state.gateway.url,
   };
@@ -61,32 +61,32 @@ export function listLinkedFiles(
   state: State,
   actor: Actor,
   params: GroupParams & { readonly link_id: string; readonly from: string | null },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   isServer?: IsServer,
 ) {
-  const availabilityOf = makeAvailabilityOf(missingPiecesOf);
-  const group = membersGroup(state, actor, params.group_id);
+  const availabilityOf = makeAvailabilityOf(servablePiecesOf);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const link = requireLinkIn(state, group, params.link_id);
   const revision = revisionOf(link);
-  const answer = { revision, entry: entryOf(state, link), files: [] as LinkedFile[], next: null as string | null };
+  const response = { revision, entry: entryOf(state, link), files: [] as LinkedFile[], next: null as string | null };
   const staysOn = isServer && makeStaysOn(group, isServer);
   let bytes = 0;
   let readCount = 0;
   for (const records of link.terms.mode === 'upload' ? [] : pathsShown(state, link, params.from ?? '')) {
-    if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...answer, next: records.path };
+    if (bytes > PAGE_BYTES_MAX || readCount++ === PATHS_READ_MAX) return { ...response, next: records.path };
     const file = fileOf(state, group, records, revision, availabilityOf, staysOn);
-    if (file) answer.files.push(file);
+    if (file) response.files.push(file);
     if (file) bytes += ROW_BYTES_MAX + 3 * file.path.length;
   }
-  return answer;
+  return response;
 }
 
 export function listSpooled(state: State, actor: Actor, params: GroupParams & { readonly from: string | null }) {
-  const group = membersGroup(state, actor, params.group_id);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const sets = fileTallies(state, { id: group.number }).map(({ sharers }) => state.sharerSets.get(sharers));
   const holders = new Set(sets.flatMap((set) => set.values().map(({ daemon }) => daemon)));
   const own = [...holders].filter(({ session }) => session?.gateway?.kind === 'spool');
-  const spooled = aloneIn(state, group, { own, absent: [] }, noMissingPieces, () => []);
+  const spooled = soleCopiesIn(state, group, { own, absent: [] }, allPiecesServable, () => []);
   const paths: string[] = [];
   let bytes = 0;
   for (const { path, name } of spooled.files(params.from ?? '')) {
@@ -144,7 +144,7 @@ function pathsShown(state: State, link: Link, from: string): Iterable<PathRecord
   const own = path === '' ? null : ownRecords(state, link);
   if (own && stateAt(own, revision)?.kind !== 'directory') return [own];
   const window = { since: revision, until: revision };
-  return pathsOf(state, narrow(state, wholeTree(state, group), path, window), window, from);
+  return pathsOf(state, narrowScope(state, wholeTree(state, group), path, window), window, from);
 }
 
 function fileOf(

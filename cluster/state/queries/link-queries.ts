@@ -16,7 +16,7 @@ import { lossesOf } from '../tree/link-losses.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import type { ContentParams } from './locating.ts';
 import { detailsOf, directoryIn, entryIn } from './path-queries.ts';
-import { noMissingPieces } from './queries.ts';
+import { allPiecesServable } from './queries.ts';
 import { sourceOf } from './timeline-queries.ts';
 
 /** The scope that confines a read: a link, or an app password presented as a link (app-queries.ts). */
@@ -60,7 +60,7 @@ export function noSuchLink(): MtError {
 }
 
 /** Describes a link for its visitor. @throws MtError NO_SUCH_LINK while its path has no entry of the expected kind. */
-export function viewOf(state: State, link: Link): LinkView {
+export function linkViewOf(state: State, link: Link): LinkView {
   const { id, maker, group, path, mode, revision, expiresAt, filesMax, bytesMax } = link.terms;
   requireTarget(state, link, revisionFor(link, null));
   const { tree } = group;
@@ -91,10 +91,10 @@ export function findLinkEntry(
   state: State,
   link: LinkScope,
   { path, revision: wanted, detailed }: PathParams,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
   const revision = requireShown(state, link, path, wanted);
-  const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, missingPiecesOf));
+  const entry = entryIn(state, link.terms.group, path, revision, detailsOf({ detailed }, servablePiecesOf));
   return { revision, entry: entry && forVisitors(entry) };
 }
 
@@ -102,14 +102,14 @@ export function listLinkDirectory(
   state: State,
   link: LinkScope,
   params: PathParams & { readonly from: string | null },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
   const revision = requireShown(state, link, params.path, params.revision);
   const { entries, next } = directoryIn(
     state,
     link.terms.group,
     { ...params, revision },
-    detailsOf(params, missingPiecesOf),
+    detailsOf(params, servablePiecesOf),
   );
   return { revision, entries: entries.map(forVisitors), next };
 }

@@ -13,8 +13,8 @@ import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
-import { type FileParams, type MissingPiecesOf, noMissingPieces, peerInfo } from './queries.ts';
+import { versionsWithContent, findContent, mayFetchVersion, versionsOf } from '../tree/versions.ts';
+import { type FileParams, type ServablePiecesOf, allPiecesServable, peerInfo } from './queries.ts';
 
 /** As `ofVersion` in codec/tracker/tracker-events.ts. */
 export interface ContentParams extends FileParams {
@@ -23,7 +23,7 @@ export interface ContentParams extends FileParams {
 }
 
 /** A located file: what a download needs, and the claims for its ticket. */
-export interface Located {
+export interface LocatedFile {
   readonly file: FileInfo;
   /** Up to PEERS_REPORTED_MAX online daemons with a complete or partial copy, excluding the caller. */
   readonly peers: PeerInfo[];
@@ -36,18 +36,18 @@ export function locateFile(
   state: State,
   actor: Actor,
   params: ContentParams,
-  missingPiecesOf = noMissingPieces,
-): Located {
+  servablePiecesOf = allPiecesServable,
+): LocatedFile {
   const { daemon } = requireSession(state, actor);
-  return locatedFor(daemon, fileMeant(state, daemon, params), missingPiecesOf);
+  return locatedFor(daemon, resolveVersion(state, daemon, params), servablePiecesOf);
 }
 
-export function locatedFor(daemon: Daemon, file: File, missingPiecesOf: MissingPiecesOf): Located {
+export function locatedFor(daemon: Daemon, file: File, servablePiecesOf: ServablePiecesOf): LocatedFile {
   const peers: PeerInfo[] = [];
   for (const share of sharersFor(file, daemon)) {
     if (peers.length === PEERS_REPORTED_MAX) break;
     if (share.daemon.fingerprint === daemon.fingerprint) continue;
-    const peer = peerInfo(file, share, missingPiecesOf);
+    const peer = peerInfo(file, share, servablePiecesOf);
     if (peer !== null) peers.push(peer);
   }
   return { file: fileInfo(file), peers, user_id: daemon.user.id, epoch: file.group.epoch };
@@ -67,11 +67,11 @@ function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
 
 /** Returns the file's metadata, if the caller may read it. */
 export function findFile(state: State, actor: Actor, params: ContentParams): FileInfo {
-  return fileInfo(fileMeant(state, requireSession(state, actor).daemon, params));
+  return fileInfo(resolveVersion(state, requireSession(state, actor).daemon, params));
 }
 
 /** Returns the version named by number or hash, or else the newest, after checking the caller's access. */
-export function fileMeant(
+export function resolveVersion(
   state: State,
   daemon: Daemon,
   { group_id, file_name, version, manifest_hash }: ContentParams,
@@ -79,18 +79,18 @@ export function fileMeant(
   const group = requireGroup(state, group_id);
   requireMember(group, daemon);
   if (manifest_hash !== undefined) {
-    const all = allWith(state, group, file_name, toHex(manifest_hash)).filter((file) => mayHave(state, file, daemon));
+    const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter((file) => mayFetchVersion(state, file, daemon));
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
   const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = state.entries.file(group, file_name);
   if (listed === undefined) {
-    const named = removed.find((file) => file.version === version && mayHave(state, file, daemon));
+    const named = removed.find((file) => file.version === version && mayFetchVersion(state, file, daemon));
     // Holders of the same content are counted under the newest version that has it.
     if (named) return removed.filter(({ content }) => content.manifestHash === named.content.manifestHash).at(-1)!;
   }
   const last = removed.at(-1);
-  if (listed === undefined && last !== undefined && mayHave(state, last, daemon)) throw wasRemoved(last);
+  if (listed === undefined && last !== undefined && mayFetchVersion(state, last, daemon)) throw wasRemoved(last);
   const newest = listed ?? requireFile(state, group, file_name);
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
   const named = earlier.find((file) => file.version === version);

@@ -3,12 +3,12 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
-import type { ForgettingPlan, LeavingPlan, RemovalPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
+import type { LeavingPlan, RemovalPlan, SuspensionPlan, RetirementPlan } from '../../../codec/tracker/operator-rpc.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { manages, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
+import { noSuchComputer, requireMemberNamed, isGroupManager } from '../access/guards.ts';
 import { nextOwnerOf } from '../access/next-owner.ts';
-import { invitationRowOf, invitationsInto, isOver } from '../access/open-invitations.ts';
+import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
 import { compareText } from '../base/ordered.ts';
@@ -18,10 +18,10 @@ import type { Link } from '../model/gateway-records.ts';
 import type { RecordedCopies } from '../model/operators.ts';
 import type { Daemon, Group, Invitation, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { aloneOn, lastCopiesOf, onlyCopyOf } from './computer-queries.ts';
-import type { Alone } from './copy-queries.ts';
+import { lastCopiesOf, onlyCopyOf, soleCopiesOn } from './computer-queries.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
+import type { SoleCopies } from './copy-queries.ts';
 
 /** Files named per response, which fits in a frame even with the longest paths. */
 const LISTED_MAX = 100;
@@ -38,7 +38,7 @@ export interface Viewer {
 /** The viewer for a rule, which needs only the counts. */
 export const NO_VIEWER: Viewer = { seesPaths: () => false, isServer: () => false, nowMs: 0 };
 
-type Lost = Pick<Alone, 'count' | 'files'>;
+type Lost = Pick<SoleCopies, 'count' | 'files'>;
 type Copies = Pick<LeavingPlan, 'only_copies' | 'unnamed'>;
 
 export function groupsOf({ groups }: User): Group[] {
@@ -86,7 +86,7 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
     suspended_links: linksOf(state, user).filter(({ doubt }) => doubt === null).length,
     only_copies: sum(
       groupsOf(user).map(
-        (group) => withRecorded(state, group, user, aloneOn(state, group, { own: computers, leaver: user })).count,
+        (group) => withRecorded(state, group, user, soleCopiesOn(state, group, { own: computers, leaver: user })).count,
       ),
     ),
     owned_groups: user.ownedGroups,
@@ -101,29 +101,29 @@ export function planSuspension(state: State, user: User, viewer: Viewer): Suspen
 export function recordOnlyCopies(state: State, user: User): RecordedCopies[] {
   if (state.version >= RULES_SINCE.retiredHolders) return [];
   const computers = computersOf(user);
-  let room = LISTED_MAX;
+  let remaining = LISTED_MAX;
   return groupsOf(user).flatMap((group) => {
-    const alone = aloneOn(state, group, { own: computers, leaver: user });
-    const named = first(alone, room).map(({ name, version }) => [name, version] as const);
-    room -= named.length;
+    const alone = soleCopiesOn(state, group, { own: computers, leaver: user });
+    const named = first(alone, remaining).map(({ name, version }) => [name, version] as const);
+    remaining -= named.length;
     return alone.count === 0 ? [] : [[group.number, alone.count, named] as const];
   });
 }
 
 /** Plans the retirement of a computer or an app password, given its key. @throws MtError NO_SUCH_COMPUTER */
-export function planForgetting(
+export function planComputerRetirement(
   state: State,
   user: User,
   { fingerprint, stolen }: { readonly fingerprint: string; readonly stolen: boolean },
   viewer: Viewer,
-): ForgettingPlan {
+): RetirementPlan {
   const daemon = user.daemons.get(fingerprint);
   const apps = state.appPasswords
     .of(user.id)
     .filter(({ terms }) => terms.fingerprint === fingerprint || (daemon && terms.computer === fingerprint));
   if (daemon === undefined && apps.length === 0) throw noSuchComputer(null);
   const name = makeNamer(viewer);
-  const all = daemon ? groupsOf(user).map((group) => name(group, aloneOn(state, group, { own: [daemon] }))) : [];
+  const all = daemon ? groupsOf(user).map((group) => name(group, soleCopiesOn(state, group, { own: [daemon] }))) : [];
   const theft = stolen ? grantsAfterTheft(state, user, fingerprint) : null;
   const links = theft?.links ?? (daemon ? linksMadeOn(state, daemon) : []);
   const browsers = computersOf(user).filter((one) => one !== daemon && one.session?.gateway);
@@ -162,7 +162,7 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
     // The spools and the store lose their copies only if the group is deleted.
     const alone = ends
       ? lastCopiesOf(state, group, { user, fingerprint: null })
-      : aloneOn(state, group, { own: computersOf(user), leaver: user });
+      : soleCopiesOn(state, group, { own: computersOf(user), leaver: user });
     return {
       group_id: group.id,
       new_owner: nextOwner?.id ?? null,
@@ -207,7 +207,7 @@ export function otherManagedGroups(
   { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
 ): { still_in?: string[] } {
   if (state.version < RULES_SINCE.operators) return {};
-  const still_in = groupsOf(user).flatMap((other) => (other !== group && manages(other, manager) ? other.id : []));
+  const still_in = groupsOf(user).flatMap((other) => (other !== group && isGroupManager(other, manager) ? other.id : []));
   return still_in.length > 0 ? { still_in } : {};
 }
 
@@ -250,10 +250,10 @@ function withRecorded(state: State, group: Group, user: User, alone: Lost): Lost
 
 /** Returns a function that names up to LISTED_MAX files over all of its calls, and counts the rest. */
 function makeNamer({ seesPaths }: Viewer): (group: Group, lost: Lost) => Copies {
-  let room = LISTED_MAX;
+  let remaining = LISTED_MAX;
   return (group, lost) => {
-    const only_copies: OnlyCopy[] = first(lost, seesPaths(group) ? room : 0).map(onlyCopyOf);
-    room -= only_copies.length;
+    const only_copies: OnlyCopy[] = first(lost, seesPaths(group) ? remaining : 0).map(onlyCopyOf);
+    remaining -= only_copies.length;
     return { only_copies, ...(lost.count > only_copies.length && { unnamed: lost.count - only_copies.length }) };
   };
 }
@@ -279,7 +279,7 @@ function hasServer(state: State, daemons: readonly Daemon[], { isServer }: Viewe
 }
 
 function openInvitationCount({ elapsed }: State, { invitations }: User): number {
-  return [...invitations.values()].filter((invitation) => !isOver(invitation, elapsed)).length;
+  return [...invitations.values()].filter((invitation) => !isInvitationExhausted(invitation, elapsed)).length;
 }
 
 function sum(numbers: readonly number[]): number {

@@ -1,14 +1,14 @@
 // `list_past`: lists a group's directory moves, then the earlier contents of its paths. With these, a daemon can
 // compute the results of `check_past` without revealing its own file names.
 import type { PastPage, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
-import { lostMarksOf, marksOf, NO_CONTENT } from '../base/past-contents.ts';
+import { lostPrefixesOf, pastPrefixesOf, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
-import { MOVES, ROWS } from './feed.ts';
+import { FEED_MOVES_SQL, FEED_ROWS_SQL } from './feed.ts';
 import type { GroupParams } from './queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** Bounds the time of one call. */
 const ROWS_MAX = 1_000;
@@ -23,12 +23,12 @@ export function listPast(
   actor: Actor,
   { group_id, after }: GroupParams & { readonly after: PastPosition | null },
 ): PastPage {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   return after?.phase === 'paths' ? pathsAfter(state, group, after) : movesAfter(state, group, after ?? START);
 }
 
 function movesAfter({ directories }: State, { number }: Group, after: PastPosition): PastPage {
-  const rows = directories.moves.select('age', MOVES, number, after.revision, after.dir + 1, 0, ROWS_MAX);
+  const rows = directories.moves.select('age', FEED_MOVES_SQL, number, after.revision, after.dir + 1, 0, ROWS_MAX);
   const moves: PastPage['moves'] = [];
   let bytes = 0;
   for (const { revision, dir, old_parent, old_name } of rows) {
@@ -44,7 +44,7 @@ function movesAfter({ directories }: State, { number }: Group, after: PastPositi
 function pathsAfter(state: State, group: Group, after: PastPosition): PastPage {
   const rows = state.entries.select(
     'feed',
-    ROWS,
+    FEED_ROWS_SQL,
     group.number,
     after.revision,
     after.dir,
@@ -55,10 +55,10 @@ function pathsAfter(state: State, group: Group, after: PastPosition): PastPage {
   let bytes = 0;
   let count = 0;
   for (const { path, past, revision, dir, leaf } of rows) {
-    const lost = lostMarksOf(past);
+    const lost = lostPrefixesOf(past);
     // Even a short hash of a purged content would let a member test guesses of it offline.
-    const marks = marksOf(past).filter(
-      (mark) => mark !== NO_CONTENT && !lost.includes(mark) && !state.purges.hasMark(group, mark),
+    const marks = pastPrefixesOf(past).filter(
+      (mark) => mark !== NO_CONTENT && !lost.includes(mark) && !state.purges.hasPrefix(group, mark),
     );
     if (marks.length > 0) {
       paths.push({ path, marks });

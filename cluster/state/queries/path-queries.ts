@@ -1,7 +1,7 @@
 // Queries on one path or directory at a revision (codec/tracker/path-rpc.ts). Each is read-only and checks the caller's
 // rights.
 
-import { fileNameOfPath, lastName, parentOf } from '../../../codec/group-path.ts';
+import { fileNameOfPath, leafName, parentOf } from '../../../codec/group-path.ts';
 import { HOLDERS_REPORTED_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -10,16 +10,16 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { followMoves } from '../tree/follow-moves.ts';
 import type { PathRecords } from '../tree/path-history.ts';
-import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
-import { obstacleTo } from '../tree/similar-names.ts';
+import { childrenOf, narrowScope, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { findCaseCollision } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
-import { type ContentParams, fileMeant } from './locating.ts';
-import { type GroupParams, type MissingPiecesOf, noMissingPieces } from './queries.ts';
-import { computersWith } from './store-queries.ts';
-import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
+import { type ContentParams, resolveVersion } from './locating.ts';
+import { type GroupParams, type ServablePiecesOf, allPiecesServable } from './queries.ts';
+import { countComputers } from './store-queries.ts';
+import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnownRevision, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** The bytes charged to a page for a path that did not exist at the revision, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
@@ -35,21 +35,21 @@ interface PathParams extends GroupParams {
 /** Returns the availability check for a detailed read, and null for any other. */
 export function detailsOf(
   { detailed }: Pick<PathParams, 'detailed'>,
-  missingPiecesOf: MissingPiecesOf,
+  servablePiecesOf: ServablePiecesOf,
 ): AvailabilityOf | null {
-  return detailed ? makeAvailabilityOf(missingPiecesOf) : null;
+  return detailed ? makeAvailabilityOf(servablePiecesOf) : null;
 }
 
-export function findEntry(state: State, actor: Actor, params: PathParams, missingPiecesOf = noMissingPieces) {
+export function findEntry(state: State, actor: Actor, params: PathParams, servablePiecesOf = allPiecesServable) {
   const { group, revision } = groupAt(state, actor, params);
-  return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, missingPiecesOf)) };
+  return { revision, entry: entryIn(state, group, params.path, revision, detailsOf(params, servablePiecesOf)) };
 }
 
 export function followPath(state: State, actor: Actor, params: PathParams) {
-  const group = syncedGroup(state, actor, params.group_id);
+  const group = requireSyncedGroup(state, actor, params.group_id);
   const revision = group.tree?.revision ?? 0;
   const path = followMoves(state, group, params.path, params.revision ?? revision);
-  const similar = obstacleTo(state, group, path)?.path;
+  const similar = findCaseCollision(state, group, path)?.path;
   return { revision, path, ...(similar !== undefined && similar !== path && { similar }) };
 }
 
@@ -78,10 +78,10 @@ export function listDirectory(
   state: State,
   actor: Actor,
   params: PathParams & { readonly from: string | null },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
   const { group, revision } = groupAt(state, actor, params);
-  return directoryIn(state, group, { ...params, revision }, detailsOf(params, missingPiecesOf));
+  return directoryIn(state, group, { ...params, revision }, detailsOf(params, servablePiecesOf));
 }
 
 export function directoryIn(
@@ -94,8 +94,8 @@ export function directoryIn(
   const entries: PathRow[] = [];
   let bytes = 0;
   const window = { since: revision, until: revision };
-  const scope = narrow(state, wholeTree(state, group), params.path, window);
-  for (const records of childrenOf(state, scope, window, lastName(params.from ?? ''))) {
+  const scope = narrowScope(state, wholeTree(state, group), params.path, window);
+  for (const records of childrenOf(state, scope, window, leafName(params.from ?? ''))) {
     if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
     const row = rowAt(state, group, records, revision, details);
     if (row) entries.push(row);
@@ -107,7 +107,7 @@ export function directoryIn(
 
 export function listHolders(state: State, actor: Actor, params: ContentParams) {
   const isOnline = new Map<string, boolean>();
-  for (const { complete, daemon } of fileMeant(state, requireSession(state, actor).daemon, params).sharers.values()) {
+  for (const { complete, daemon } of resolveVersion(state, requireSession(state, actor).daemon, params).sharers.values()) {
     const { id } = daemon.user;
     if (complete) isOnline.set(id, isOnline.get(id) === true || daemon.session?.online === true);
     if (isOnline.size === HOLDERS_REPORTED_MAX) break;
@@ -116,8 +116,8 @@ export function listHolders(state: State, actor: Actor, params: ContentParams) {
 }
 
 function groupAt(state: State, actor: Actor, { group_id, revision }: PathParams): { group: Group; revision: number } {
-  const group = syncedGroup(state, actor, group_id);
-  if (revision !== null) requireKnown(group, revision);
+  const group = requireSyncedGroup(state, actor, group_id);
+  if (revision !== null) requireKnownRevision(group, revision);
   return { group, revision: revision ?? group.tree?.revision ?? 0 };
 }
 
@@ -142,7 +142,7 @@ function rowAt(
     ...row,
     kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
     hash: fromHex(content),
-    ...(isNow && { copies: found ? computersWith(state.store, found.sharers) : 0 }),
+    ...(isNow && { copies: found ? countComputers(state.store, found.sharers) : 0 }),
     ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
     ...(held.executable && { executable: true }),
     ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),

@@ -1,15 +1,15 @@
 // The reads of codec/tracker/people-rpc.ts.
 
-import { GROUP_ROWS_MAX, type Named, type OwnGroup } from '../../../codec/tracker/people-api.ts';
+import { GROUP_ROWS_MAX, type NameSubject, type OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { isRetiredFrom, requireSession } from '../access/guards.ts';
-import { isAccepted, requireNamed } from '../access/people.ts';
+import { hasAcceptedGroup, requireSubjectExists } from '../access/people.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
 import type { State } from '../model/state.ts';
-import { additionOf, nextOf, type PageParams } from './queries.ts';
+import { additionOf, nextPageKey, type PageParams } from './queries.ts';
 
-export function listOwnGroups(state: State, actor: Actor, { after, limit: asked }: PageParams) {
-  const limit = Math.min(asked, GROUP_ROWS_MAX);
+export function listOwnGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
+  const limit = Math.min(requested, GROUP_ROWS_MAX);
   const { daemon } = requireSession(state, actor);
   const { user } = daemon;
   const usable = [...user.groups].filter((group) => group.id > (after ?? '') && !isRetiredFrom(group, daemon));
@@ -23,10 +23,10 @@ export function listOwnGroups(state: State, actor: Actor, { after, limit: asked 
         display_name: state.displayNames.get({ kind: 'group', id: group.id }),
         added: null,
         ...additionOf(state, group.members.get(user.id)),
-        arrives_unasked: isAccepted(group, user),
+        arrives_unasked: hasAcceptedGroup(group, user),
       }),
     ),
-    next: nextOf(groups, limit, ({ id }) => id),
+    next: nextPageKey(groups, limit, ({ id }) => id),
   };
 }
 
@@ -40,12 +40,12 @@ export function listColleagues(state: State, actor: Actor, { after, limit }: Pag
   const ids = [...found].sort(compareText).slice(0, limit);
   return {
     colleagues: ids.map((id) => ({ user_id: id, display_name: state.displayNames.get({ kind: 'user', id }) })),
-    next: nextOf(ids, limit, (id) => id),
+    next: nextPageKey(ids, limit, (id) => id),
   };
 }
 
-export function findDisplayName(state: State, actor: Actor, { of }: { readonly of: Named }) {
+export function findDisplayName(state: State, actor: Actor, { of }: { readonly of: NameSubject }) {
   requireSession(state, actor);
-  requireNamed(state, of);
+  requireSubjectExists(state, of);
   return { display_name: state.displayNames.get(of) };
 }

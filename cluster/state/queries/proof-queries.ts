@@ -11,7 +11,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
-import { type GroupParams, membersGroup, peerInfo } from './queries.ts';
+import { type GroupParams, requireGroupAsMember, peerInfo } from './queries.ts';
 
 interface Confirmer {
   readonly peer: PeerInfo;
@@ -25,7 +25,7 @@ export function locateHolders(
   actor: Actor,
   params: GroupParams & { readonly hashes: readonly Uint8Array[] },
 ) {
-  const group = membersGroup(state, actor, params.group_id);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const { daemon: caller } = requireSession(state, actor);
   const found = new Map<Daemon, Confirmer>();
   const hashes = params.hashes.map(toHex);

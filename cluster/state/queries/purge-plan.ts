@@ -2,13 +2,13 @@
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { isBelow, lastName, parentOf } from '../../../codec/group-path.ts';
+import { isBelow, leafName, parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
-import { hasLost, marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
+import { hasLost, pastPrefixesOf, NO_CONTENT, pastPrefixOf } from '../base/past-contents.ts';
 import { fileRefusal } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
@@ -20,8 +20,8 @@ import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { FormerDirectories, type FormerDirectory } from '../tree/former-directories.ts';
-import { type GroupParams, membersGroup } from './queries.ts';
-import { deletedAt } from './trash.ts';
+import { type GroupParams, requireGroupAsMember } from './queries.ts';
+import { deletedRowsUnder } from './trash.ts';
 
 /** The most versions of one content that are examined for a use at another path. Current versions come first. */
 const TWINS_EXAMINED_MAX = 50;
@@ -59,7 +59,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
   let cost = 0;
   let length = 0;
   let next = null as string | null;
-  for (const { name, rows } of deletedAt(state, group, path, from ?? '')) {
+  for (const { name, rows } of deletedRowsUnder(state, group, path, from ?? '')) {
     if (cost >= JOB_ROWS_PER_COMMAND || length >= PATHS_LENGTH_MAX) {
       next = name;
       break;
@@ -93,7 +93,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
 }
 
 /** Returns a version with this content that is not at or below `root`, if it finds any. */
-export function twinOutside(state: State, group: Group, hash: string, root: string): File | undefined {
+export function findContentOutside(state: State, group: Group, hash: string, root: string): File | undefined {
   let examined = 0;
   for (const twin of state.entries.withContent(group, hash)) {
     if (twin.path !== root && !isBelow(twin.path, root)) return twin;
@@ -148,16 +148,16 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
   for (const { content } of group.counts.pinnedSpans > 0 ? versions : []) {
     const pins = state.spans.pinsOf(group, content.manifestHash);
     // The snapshot has it under another path, and relies on this version's holders.
-    if (pins.length > 0 && !twinOutside(state, group, content.manifestHash, root))
+    if (pins.length > 0 && !findContentOutside(state, group, content.manifestHash, root))
       requireInNoSnapshot(group, path, pins, true);
   }
   const known = [
     ...versions.map(({ content }) => ({ hash: content.manifestHash, path })),
     ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOf(state, span) })),
   ];
-  const knownMarks = new Set(known.flatMap((one) => (one.path === path ? pastMarkOf(one.hash) : [])));
-  const marks = marksOf(state.entries.current(place)?.past ?? '').filter((mark) => !knownMarks.has(mark));
-  const all = [...known, ...marks.map((hash) => ({ hash, path }))];
+  const knownPrefixes = new Set(known.flatMap((one) => (one.path === path ? pastPrefixOf(one.hash) : [])));
+  const prefixes = pastPrefixesOf(state.entries.current(place)?.past ?? '').filter((hashPrefix) => !knownPrefixes.has(hashPrefix));
+  const all = [...known, ...prefixes.map((hash) => ({ hash, path }))];
   if (state.version >= RULES_SINCE.purgeAnyContent)
     all.push(...all.flatMap((one) => (one.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: one.path })));
   const contents = [...new Map(all.map((one) => [`${one.hash} ${one.path}`, one])).values()];
@@ -199,16 +199,16 @@ export function checkPurged(
   actor: Actor,
   params: GroupParams & { readonly items: readonly PurgeItem[]; readonly by_mark?: true | undefined },
 ) {
-  const group = membersGroup(state, actor, params.group_id);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
   const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
     const hash = toHex(bytes);
     const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
     if (isUsed(state, group, hash)) return { purged: false, at_path, path_purged_at: 0 };
-    const names = params.by_mark ? [hash, pastMarkOf(hash)] : [hash];
+    const names = params.by_mark ? [hash, pastPrefixOf(hash)] : [hash];
     const purged = at_path || names.some((name) => state.purges.hasContent(group, name));
     if (path === null) return { purged, at_path, path_purged_at: 0 };
-    const origins = originsOf(state, directories.at(parentOf(path)), lastName(path), hash);
+    const origins = originsOf(state, directories.at(parentOf(path)), leafName(path), hash);
     const times = origins.map((origin) => purgeTimeOf(state, origin, path));
     return {
       purged: purged || origins.some(({ entry }) => isPurgedFrom(state, entry, hash)),
@@ -226,7 +226,7 @@ export function checkPurged(
  */
 function isInPurgedBundle(state: State, group: Group, directories: FormerDirectories, path: string): boolean {
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
-    const later = directories.at(parentOf(above)).map(({ dir }) => dir.prefix + lastName(above));
+    const later = directories.at(parentOf(above)).map(({ dir }) => dir.prefix + leafName(above));
     if ([...new Set([above, ...later])].some((one) => state.purges.timeAt(group, ANY_CONTENT, one) > 0)) return true;
   }
   return false;
@@ -237,7 +237,7 @@ function isInPurgedBundle(state: State, group: Group, directories: FormerDirecto
  * name, when only its hash prefix was left.
  */
 function isPurgedFrom({ purges }: State, { group, path, past }: Entry, hash: string): boolean {
-  return purges.timeAt(group, hash, path) > 0 || (hasLost(past, hash) && purges.hasContent(group, pastMarkOf(hash)));
+  return purges.timeAt(group, hash, path) > 0 || (hasLost(past, hash) && purges.hasContent(group, pastPrefixOf(hash)));
 }
 
 /** An entry or tombstone that has or had the path in question. */
@@ -255,7 +255,7 @@ function originsOf(state: State, parents: readonly FormerDirectory[], leaf: stri
     const entry = state.entries.current({ dir, leaf });
     return entry ? { entry, leftAtMs } : [];
   });
-  const certain = all.filter(({ entry }) => marksOf(entry.past).includes(pastMarkOf(hash)));
+  const certain = all.filter(({ entry }) => pastPrefixesOf(entry.past).includes(pastPrefixOf(hash)));
   return certain.length > 0 ? certain : all;
 }
 
@@ -267,7 +267,7 @@ function purgeTimeOf({ purges, revisions }: State, { entry, leftAtMs }: Origin, 
   const { group, dir } = entry;
   const before = purges.timeOf(group, path);
   const since = purges.timeOf(group, entry.path);
-  const hadArrived = since > 0 && revisions.madeBy(group, since) >= dir.lastMove;
+  const hadArrived = since > 0 && revisions.latestAt(group, since) >= dir.lastMove;
   return Math.max(before < leftAtMs ? before : 0, hadArrived ? since : 0);
 }
 

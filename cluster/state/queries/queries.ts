@@ -4,20 +4,11 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { Stored, StoreProblem } from '../../../codec/tracker/store-api.ts';
+import type { StoreProblem, GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
-import {
-  isRetiredFrom,
-  manages,
-  requireFile,
-  requireGroup,
-  requireManager,
-  requireMember,
-  requireNotRetired,
-  requireSession,
-} from '../access/guards.ts';
-import { invitationRowOf, invitationsInto, isOver } from '../access/open-invitations.ts';
+import { isRetiredFrom, requireFile, requireGroup, requireManager, requireMember, requireNotRetired, requireSession, isGroupManager } from '../access/guards.ts';
+import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
@@ -25,11 +16,10 @@ import type { Entry, File } from '../model/entry.ts';
 import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import type { Walk } from '../tree/walk.ts';
-import { flatBranches, walk } from '../tree/walk.ts';
+import { type Walk, flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
 import { storeProblemField } from './store-problem.ts';
-import { computersWith, onePerComputer, storedField } from './store-queries.ts';
+import { onePerComputer, storedField, countComputers } from './store-queries.ts';
 
 /** Selects a page: at most `limit` rows after the key `after`, or from the start if that is null. */
 export interface PageParams {
@@ -47,8 +37,8 @@ export interface FileParams extends GroupParams {
  * Returns how many pieces of a complete share a session's daemon can still serve: null for all, fewer if its file is
  * damaged, 0 if it is gone or changed. This comes from heartbeats, not from the state.
  */
-export type MissingPiecesOf = (session: string, groupId: string, fileName: string) => number | null;
-export const noMissingPieces: MissingPiecesOf = () => null;
+export type ServablePiecesOf = (session: string, groupId: string, fileName: string) => number | null;
+export const allPiecesServable: ServablePiecesOf = () => null;
 
 export type FileColumns = Columns<Row<typeof listedFile>>;
 export type GroupStanding = 'owner' | 'member' | 'requested' | 'none';
@@ -58,14 +48,14 @@ export interface GroupRow extends GroupParams {
   readonly members: number;
   readonly standing: GroupStanding;
   readonly admin?: boolean;
-  readonly stored?: Stored;
+  readonly stored?: GroupStoreStatus;
   readonly store_problem?: StoreProblem;
   readonly display_name?: string;
   readonly added?: Addition;
 }
 
-export function listGroups(state: State, actor: Actor, { after, limit: asked }: PageParams) {
-  const limit = Math.min(asked, GROUP_ROWS_MAX);
+export function listGroups(state: State, actor: Actor, { after, limit: requested }: PageParams) {
+  const limit = Math.min(requested, GROUP_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
   const groups = state.groupsInOrder.page(after, limit);
   return {
@@ -82,7 +72,7 @@ export function listGroups(state: State, actor: Actor, { after, limit: asked }: 
         ...(group.members.get(user.id) && storeProblemField(state, group)),
       }),
     ),
-    next: nextOf(groups, limit, (group) => group.id),
+    next: nextPageKey(groups, limit, (group) => group.id),
   };
 }
 
@@ -94,7 +84,7 @@ export function additionOf({ displayNames }: State, member: Member | undefined):
 }
 
 export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const members = group.members.page(after, limit);
   return {
     members: members.map(({ user, role }) => ({
@@ -111,23 +101,23 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
     ...storeProblemField(state, group),
     ...(state.version >= RULES_SINCE.store && { is_team: group.tree?.team ?? false }),
     ...(group.storeChoice?.isAdmitted && group.storeMember === null && { was_stored: true as const }),
-    next: nextOf(members, limit, ({ user }) => user.id),
+    next: nextPageKey(members, limit, ({ user }) => user.id),
   };
 }
 
 export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
-  const group = managersGroup(state, actor, group_id);
+  const group = requireGroupAsManager(state, actor, group_id);
   const requests = group.requests.page(after, limit);
   return {
     requests: requests.map(({ user, at }) => ({ user_id: user.id, at, ...state.displayNames.field('user', user.id) })),
-    next: nextOf(requests, limit, (request) => request.user.id),
+    next: nextPageKey(requests, limit, (request) => request.user.id),
   };
 }
 
 /** Returns a page of the join requests to all groups that the user manages, by group, then by user. */
 export function listOwnRequests(state: State, actor: Actor, { after, limit }: PageParams) {
   const { daemon } = requireSession(state, actor);
-  const own = managedFrom(daemon).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const own = managedGroupsOf(daemon).sort((a, b) => (a.id < b.id ? -1 : 1));
   const [afterGroup = '', afterUser = ''] = after?.split('/') ?? [];
   const requests = [];
   for (const group of own) {
@@ -137,7 +127,7 @@ export function listOwnRequests(state: State, actor: Actor, { after, limit }: Pa
       requests.push({ group_id: group.id, user_id: user.id, at, ...state.displayNames.field('user', user.id) });
     if (requests.length === limit) break;
   }
-  return { requests, next: nextOf(requests, limit, (row) => `${row.group_id}/${row.user_id}`) };
+  return { requests, next: nextPageKey(requests, limit, (row) => `${row.group_id}/${row.user_id}`) };
 }
 
 export interface InvitationsParams extends PageParams {
@@ -151,21 +141,21 @@ export interface InvitationsParams extends PageParams {
 export function listInvitations(
   state: State,
   actor: Actor,
-  { group_id, after, limit: asked }: InvitationsParams,
+  { group_id, after, limit: requested }: InvitationsParams,
   elapsedMs: number,
   nowMs = 0,
 ) {
-  const limit = Math.min(asked, INVITATION_ROWS_MAX);
+  const limit = Math.min(requested, INVITATION_ROWS_MAX);
   const { user } = requireSession(state, actor).daemon;
-  const into = group_id === null ? null : managersGroup(state, actor, group_id);
+  const into = group_id === null ? null : requireGroupAsManager(state, actor, group_id);
   const usable = (into === null ? [...user.invitations.values()] : invitationsInto(state, into)).filter(
-    (invitation) => !isOver(invitation, elapsedMs, nowMs) && (after === null || invitation.id > after),
+    (invitation) => !isInvitationExhausted(invitation, elapsedMs, nowMs) && (after === null || invitation.id > after),
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
   return {
     invitations: rows.map((invitation) => invitationRowOf(state, invitation)),
     ...(state.version >= RULES_SINCE.admins && { removals_hold: true }),
-    next: nextOf(rows, limit, ({ id }) => id),
+    next: nextPageKey(rows, limit, ({ id }) => id),
   };
 }
 
@@ -178,17 +168,17 @@ export function listFiles(
     limit,
     manifest_hashes = false,
   }: PageParams & GroupParams & { readonly manifest_hashes?: boolean },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
   const page = new FilePage<File>(actor, limit);
-  for (const file of filesOf(state, membersGroup(state, actor, group_id), after ?? '')) {
+  for (const file of filesOf(state, requireGroupAsMember(state, actor, group_id), after ?? '')) {
     if (page.isFull) break;
     if (file.name !== after) page.add(file, file.name);
   }
   const files = page.rows;
   const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
   const columns: FileColumns = {
-    ...fileColumns(files, missingPiecesOf),
+    ...fileColumns(files, servablePiecesOf),
     ...(hashes && { manifest_hash: hashes }),
   };
   return {
@@ -205,12 +195,12 @@ export function* filesOf(state: State, group: Group, from = ''): Generator<File>
     branches: (directory, key) => flatBranches(state, directory, key),
     keyOf: ({ name }) => name,
   };
-  for (const entry of walk(source, state.directories.topOf(group), '', from))
+  for (const entry of walk(source, state.directories.rootOf(group), '', from))
     if (entry.kind === 'file') yield entry as File;
 }
 
 /** Returns a file listing by column. There may be 100,000 files, and an object for each would double the time. */
-export function fileColumns(files: readonly File[], missingPiecesOf: MissingPiecesOf): FileColumns {
+export function fileColumns(files: readonly File[], servablePiecesOf: ServablePiecesOf): FileColumns {
   const treeSizes = files.map(({ treeSize }) => treeSize ?? undefined);
   return {
     file_name: files.map(({ name }) => name),
@@ -218,8 +208,8 @@ export function fileColumns(files: readonly File[], missingPiecesOf: MissingPiec
     size: files.map(({ content }) => content.size),
     sha1: fromHex(files.map(({ content }) => content.sha1).join('')),
     piece_count: files.map(({ content }) => content.pieceCount),
-    seeders: files.map((file) => seedersOnline(file, missingPiecesOf)),
-    copies: files.map((file) => copiesOf(file, missingPiecesOf)),
+    seeders: files.map((file) => seedersOnline(file, servablePiecesOf)),
+    copies: files.map((file) => copiesOf(file, servablePiecesOf)),
     version: files.map(({ version }) => version),
     publisher: files.map(({ publisher }) => publisher.id),
     changed_at: files.map(({ publishedAt }) => publishedAt),
@@ -236,15 +226,15 @@ export function listSeeders(
   actor: Actor,
   { group_id, file_name, after, limit }: PageParams & FileParams,
   piecesOf: (fingerprint: string) => number,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
   openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
 ) {
-  const file = requireFile(state, membersGroup(state, actor, group_id), file_name);
+  const file = requireFile(state, requireGroupAsMember(state, actor, group_id), file_name);
   const rows: { share: Sharer; left: number | null }[] = [];
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
     if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after) continue;
-    const left = leftOf(file, share, missingPiecesOf);
+    const left = remainingPiecesOf(file, share, servablePiecesOf);
     if (left !== 0) rows.push({ share, left });
   }
   return {
@@ -255,7 +245,7 @@ export function listSeeders(
       complete: complete && left === null,
       ...openOf(daemon.session!.id),
     })),
-    next: nextOf(rows, limit, ({ share }) => keyOfDaemon(share.daemon)),
+    next: nextPageKey(rows, limit, ({ share }) => keyOfDaemon(share.daemon)),
   };
 }
 
@@ -269,13 +259,13 @@ export function listSessions(state: State, actor: Actor, { after, limit }: PageP
     const { id, online, since } = session;
     sessions.push({ session: id, fingerprint, address: addressOf(session), online, since });
   }
-  return { sessions, next: nextOf(sessions, limit, ({ fingerprint }) => fingerprint) };
+  return { sessions, next: nextPageKey(sessions, limit, ({ fingerprint }) => fingerprint) };
 }
 
 /** Returns a sharer's contact details, or null while its daemon is offline or can serve none of the file. */
-export function peerInfo(file: File, share: Sharer, missingPiecesOf = noMissingPieces): PeerInfo | null {
+export function peerInfo(file: File, share: Sharer, servablePiecesOf = allPiecesServable): PeerInfo | null {
   const { session, user, fingerprint } = share.daemon;
-  const left = leftOf(file, share, missingPiecesOf);
+  const left = remainingPiecesOf(file, share, servablePiecesOf);
   if (!session?.online || left === 0) return null;
   return { user_id: user.id, fingerprint, address: addressOf(session), complete: share.complete && left === null };
 }
@@ -284,22 +274,22 @@ export function peerInfo(file: File, share: Sharer, missingPiecesOf = noMissingP
  * Returns how many pieces of a damaged complete share remain. Returns null for an intact share or a download in
  * progress.
  */
-export function leftOf(file: File, { complete, daemon }: Sharer, missingPiecesOf: MissingPiecesOf): number | null {
-  return complete && daemon.session ? missingPiecesOf(daemon.session.id, file.group.id, file.name) : null;
+export function remainingPiecesOf(file: File, { complete, daemon }: Sharer, servablePiecesOf: ServablePiecesOf): number | null {
+  return complete && daemon.session ? servablePiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
 
 export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
   return treeSize === null ? {} : { tree_size: treeSize };
 }
 
-export function membersGroup(state: State, actor: Actor, groupId: string): Group {
+export function requireGroupAsMember(state: State, actor: Actor, groupId: string): Group {
   const { daemon } = requireSession(state, actor);
   const group = requireGroup(state, groupId);
   requireMember(group, daemon);
   return group;
 }
 
-function managersGroup(state: State, actor: Actor, groupId: string): Group {
+function requireGroupAsManager(state: State, actor: Actor, groupId: string): Group {
   const { daemon } = requireSession(state, actor);
   const group = requireGroup(state, groupId);
   requireManager(group, daemon.user);
@@ -308,8 +298,8 @@ function managersGroup(state: State, actor: Actor, groupId: string): Group {
 }
 
 /** Returns the groups that the user manages and may use on this computer. */
-export function managedFrom(daemon: Daemon): Group[] {
-  return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isRetiredFrom(group, daemon));
+export function managedGroupsOf(daemon: Daemon): Group[] {
+  return [...daemon.user.groups].filter((group) => isGroupManager(group, daemon.user) && !isRetiredFrom(group, daemon));
 }
 
 function standingOf(group: Group, user: User): GroupStanding {
@@ -318,31 +308,31 @@ function standingOf(group: Group, user: User): GroupStanding {
   return group.requests.has(user.id) ? 'requested' : 'none';
 }
 
-export function seedersOnline(file: File, missingPiecesOf: MissingPiecesOf): number {
+export function seedersOnline(file: File, servablePiecesOf: ServablePiecesOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {
-    if (share.complete && share.daemon.session?.online && leftOf(file, share, missingPiecesOf) === null) count++;
+    if (share.complete && share.daemon.session?.online && remainingPiecesOf(file, share, servablePiecesOf) === null) count++;
   }
   return count;
 }
 
 /** Counts the computers with a complete copy, online or not. */
-export function copiesOf(file: File, missingPiecesOf: MissingPiecesOf): number {
-  if (missingPiecesOf === noMissingPieces) return computersWith(file.group.storeMember?.user.store, file.sharers);
-  return onePerComputer(holdersOf(file, missingPiecesOf)).length;
+export function copiesOf(file: File, servablePiecesOf: ServablePiecesOf): number {
+  if (servablePiecesOf === allPiecesServable) return countComputers(file.group.storeMember?.user.store, file.sharers);
+  return onePerComputer(holdersOf(file, servablePiecesOf)).length;
 }
 
 /** Returns the daemons with a complete copy, online or not. */
-export function holdersOf(file: File, missingPiecesOf: MissingPiecesOf): Daemon[] {
+export function holdersOf(file: File, servablePiecesOf: ServablePiecesOf): Daemon[] {
   const holders: Daemon[] = [];
   for (const share of file.sharers.values()) {
-    if (share.complete && leftOf(file, share, missingPiecesOf) === null) holders.push(share.daemon);
+    if (share.complete && remainingPiecesOf(file, share, servablePiecesOf) === null) holders.push(share.daemon);
   }
   return holders;
 }
 
 /** Returns the cursor of the next page, or null if this page is not full and so is the last. */
-export function nextOf<T>(rows: readonly T[], limit: number, keyOf: (row: T) => string): string | null {
+export function nextPageKey<T>(rows: readonly T[], limit: number, keyOf: (row: T) => string): string | null {
   const last = rows[rows.length - 1];
   return last === undefined || rows.length < limit ? null : keyOf(last);
 }

@@ -1,6 +1,6 @@
 // Whether the server's store has a group, and how its copies count.
 
-import type { Stored } from '../../../codec/tracker/store-api.ts';
+import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
@@ -11,15 +11,15 @@ import type { StoreAccount } from '../model/store-records.ts';
  * Returns whether the store keeps a group; undefined for a non-team group and under earlier rules. The store's
  * membership counts only while it has a session.
  */
-export function storedOf({ version }: State, { tree, storeMember, storeChoice }: Group): Stored | undefined {
+export function storeStatusOf({ version }: State, { tree, storeMember, storeChoice }: Group): GroupStoreStatus | undefined {
   if (version < RULES_SINCE.store || !tree?.team) return undefined;
   if (storeChoice?.isDeclined) return 'off';
   return storeMember !== null && storeMember.user.sessionCount > 0 ? 'on' : 'waiting';
 }
 
 /** Returns the field `stored` of a listing, where it applies. */
-export function storedField(state: State, group: Group): { stored?: Stored } {
-  const stored = storedOf(state, group);
+export function storedField(state: State, group: Group): { stored?: GroupStoreStatus } {
+  const stored = storeStatusOf(state, group);
   return stored ? { stored } : {};
 }
 
@@ -30,7 +30,7 @@ export function onePerComputer(holders: readonly Daemon[]): readonly Daemon[] {
 }
 
 /** Counts the computers that have a complete copy. */
-export function computersWith(store: StoreAccount | null | undefined, sharers: SharerSet): number {
+export function countComputers(store: StoreAccount | null | undefined, sharers: SharerSet): number {
   if (!store?.beside || sharers.completeCount < 2) return sharers.completeCount;
   return onePerComputer(sharers.values().flatMap(({ daemon, complete }) => (complete ? daemon : []))).length;
 }

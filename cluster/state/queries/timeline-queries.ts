@@ -9,7 +9,7 @@ import { hasOldRules } from '../base/limits.ts';
 import type { Actor } from '../log/types.ts';
 import { utcTextOf } from '../model/clock.ts';
 import type { Entry, File } from '../model/entry.ts';
-import { isReachable } from '../model/entry.ts';
+import { hasValidPath } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
@@ -19,7 +19,7 @@ import { isInFolder } from '../tree/folders.ts';
 import { forbiddenChange } from '../tree/move-check.ts';
 import type { PathRecords, PathState } from '../tree/path-history.ts';
 import {
-  narrow,
+  narrowScope,
   pathsOf,
   recordsAt,
   recordsOfEntry,
@@ -34,7 +34,7 @@ import {
 import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
 import type { GroupParams } from './queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** Page limits. A page fits in a frame, and takes a few milliseconds even if no path on it has changed. */
 export const PAGE_BYTES_MAX = 272 * 1024;
@@ -63,7 +63,7 @@ export function sourceOf(state: State, group: Group, held: PathState, isForPath 
     const isServed = isForPath
       ? isInFolder(file) || (file.completeCount > 0 && file.path === path)
       : file.completeCount > 0;
-    if (isServed && isReachable(file)) return file;
+    if (isServed && hasValidPath(file)) return file;
   }
   return undefined;
 }
@@ -86,7 +86,7 @@ export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot
 
 /** Resolves a snapshot name, revision or time to a revision. @param nowMs by the cluster's clock. */
 export function resolveMoment(state: State, actor: Actor, params: GroupParams & { moment: Moment }, nowMs = state.now) {
-  const group = syncedGroup(state, actor, params.group_id);
+  const group = requireSyncedGroup(state, actor, params.group_id);
   const { moment } = params;
   const about = {
     current: group.tree?.revision ?? 0,
@@ -94,7 +94,7 @@ export function resolveMoment(state: State, actor: Actor, params: GroupParams & 
   };
   if ('snapshot' in moment) return { revision: requireSnapshot(group, moment.snapshot).revision, ...about };
   if ('revision' in moment) {
-    requireKnown(group, moment.revision);
+    requireKnownRevision(group, moment.revision);
     return { revision: moment.revision, ...about };
   }
   if (moment.at > nowMs)
@@ -105,13 +105,13 @@ export function resolveMoment(state: State, actor: Actor, params: GroupParams & 
     );
   if (moment.at < (group.tree?.startAt ?? group.createdAt)) throw beforeHistory(group, 'That time');
   return {
-    revision: group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.madeBy(group, moment.at)),
+    revision: group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.latestAt(group, moment.at)),
     ...about,
   };
 }
 
 /** Throws INVALID_ARGUMENT unless the whole tree at this revision is known. */
-export function requireKnown(group: Group, revision: number): void {
+export function requireKnownRevision(group: Group, revision: number): void {
   const { id, tree } = group;
   const current = tree?.revision ?? 0;
   if (revision > current) {
@@ -145,9 +145,9 @@ interface DifferenceParams extends GroupParams {
 }
 
 export function listDifferences(state: State, actor: Actor, params: DifferenceParams) {
-  const group = syncedGroup(state, actor, params.group_id);
+  const group = requireSyncedGroup(state, actor, params.group_id);
   const { daemon } = requireSession(state, actor);
-  requireKnown(group, params.revision);
+  requireKnownRevision(group, params.revision);
   if (params.after === null) requireScope(state, group, params);
   const differences: Difference[] = [];
   let bytes = 0;
@@ -180,7 +180,7 @@ function* recordsInScope(
       if (followed?.path === path) yield recordsOfEntry(state, followed, window);
       else yield recordsAt(state, scope, path, window);
     }
-    scope = narrow(state, scope, path, window);
+    scope = narrowScope(state, scope, path, window);
   }
   yield* pathsOf(state, scope, window, after ?? '');
 }

@@ -10,10 +10,10 @@ import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { sizeOf, type Tally } from '../model/tallies.ts';
+import { talliedSize, type Tally } from '../model/tallies.ts';
 import type { GroupParams } from './queries.ts';
-import { computersWith } from './store-queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { countComputers } from './store-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /**
  * Returns a directory's file count, size and least number of copies.
@@ -22,7 +22,7 @@ import { syncedGroup } from './tree-queries.ts';
 export function totalsOf(state: State, directory: Directory | undefined): DirectoryTotals {
   const tallies = fileTallies(state, directory);
   const copies = tallies.reduce((least, tally) => Math.min(least, copiesIn(state, tally)), Number.POSITIVE_INFINITY);
-  return { ...sumOf(tallies), copies: tallies.length === 0 ? null : copies };
+  return { ...sumTallies(tallies), copies: tallies.length === 0 ? null : copies };
 }
 
 /** Handles the query `directory_totals`. */
@@ -31,7 +31,7 @@ export function directoryTotals(
   actor: Actor,
   { group_id, path }: GroupParams & { readonly path: string },
 ) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   if (path !== '' && state.entries.at(group, path)?.kind !== 'directory') {
     throw new MtError(
       'NO_SUCH_FILE',
@@ -58,12 +58,12 @@ export function directoryTotals(
       daemon.name ||
       (daemon.folders.filter((folder) => folder.group === group).sort((a, b) => b.seenAt - a.seenAt)[0]?.name ?? ''),
     is_caller: daemon === caller,
-    ...sumOf(held),
+    ...sumTallies(held),
   }));
   return {
     ...totalsOf(state, directory),
-    no_copy: sumOf(tallies.filter((tally) => copiesIn(state, tally) === 0)),
-    single_copy: sumOf(single),
+    no_copy: sumTallies(tallies.filter((tally) => copiesIn(state, tally) === 0)),
+    single_copy: sumTallies(single),
     single_holders: holders
       .sort((a, b) => b.files - a.files || compareText(a.user_id, b.user_id))
       .slice(0, HOLDERS_REPORTED_MAX),
@@ -76,9 +76,9 @@ export function fileTallies(state: State, directory: Pick<Directory, 'id'> | und
 }
 
 export function copiesIn(state: State, { sharers }: Tally): number {
-  return computersWith(state.store, state.sharerSets.get(sharers));
+  return countComputers(state.store, state.sharerSets.get(sharers));
 }
 
-export function sumOf(tallies: readonly Tally[]): { files: number; size: number } {
-  return { files: tallies.reduce((sum, { count }) => sum + count, 0), size: sizeOf(tallies) };
+export function sumTallies(tallies: readonly Tally[]): { files: number; size: number } {
+  return { files: tallies.reduce((sum, { count }) => sum + count, 0), size: talliedSize(tallies) };
 }

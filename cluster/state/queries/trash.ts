@@ -1,25 +1,25 @@
 // Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's moves.
 
-import { fileNameOfPath, lastName, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import { fileNameOfPath, leafName, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
-import { behind } from '../model/entries.ts';
-import { ENTRY_KINDS, type Entry, type File, isReachable } from '../model/entry.ts';
+import { nameAfter } from '../model/entries.ts';
+import { ENTRY_KINDS, type Entry, type File, hasValidPath } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { grouped, mapped, paged } from '../storage/sequences.ts';
-import { narrow, since, wholeTree } from '../tree/path-history.ts';
+import { mergeByKey, mapped, paged } from '../storage/sequences.ts';
+import { narrowScope, since, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { copiesOf, fileColumns, type GroupParams, membersGroup, noMissingPieces, type PageParams } from './queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { copiesOf, fileColumns, type GroupParams, requireGroupAsMember, allPiecesServable, type PageParams } from './queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** The rows and directories that one call examines, at about 20 ms. */
 const EXAMINED_MAX = 2_000;
@@ -61,7 +61,7 @@ function walkOver(
     separator: '\u2215',
     items: (dirs, prefix, from) =>
       mapped(
-        grouped(
+        mergeByKey(
           dirs.flatMap((dir) => rowsIn(dir, from)),
           ({ leaf }) => leaf,
         ),
@@ -81,7 +81,7 @@ function branchesAmong(children: Children, parents: readonly Directory[], from: 
       .filter((child) => keyOf(child) >= from)
       .sort((a, b) => compareText(keyOf(a), keyOf(b)) || a.row!.displaced - b.row!.displaced),
   );
-  return mapped(grouped(sorted, keyOf), (named): readonly [string, Directory[]] => [named[0]!.name, named]);
+  return mapped(mergeByKey(sorted, keyOf), (named): readonly [string, Directory[]] => [named[0]!.name, named]);
 }
 
 /**
@@ -104,41 +104,41 @@ export function listRemoved(
   state: State,
   actor: Reader,
   { group_id, after, limit }: PageParams & GroupParams,
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const page = new FilePage<File>(actor, limit);
   const source = walkOver(state, (dir, from) => [state.entries.versionsIn(dir, from)]);
   let examined = 0;
   let last = after;
   for (const { name, rows } of group.counts.versions === 0
     ? []
-    : walk(source, [state.directories.topOf(group)], '', after ?? '')) {
+    : walk(source, [state.directories.rootOf(group)], '', after ?? '')) {
     if (name === after) continue;
     if (page.isFull) break;
     // Most names may be in use again, so stop early with a short page. The next page resumes here.
-    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, missingPiecesOf), next: last };
+    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, servablePiecesOf), next: last };
     examined += 1 + rows.length;
     last = name;
-    const held = (rows as File[]).filter((file) => copiesOf(file, missingPiecesOf) > 0 && isVisible(file, actor));
+    const held = (rows as File[]).filter((file) => copiesOf(file, servablePiecesOf) > 0 && isVisible(file, actor));
     const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
-    if (newest && isReachable(newest) && !state.entries.file(group, name)) page.add(newest, name);
+    if (newest && hasValidPath(newest) && !state.entries.file(group, name)) page.add(newest, name);
   }
-  return { columns: fileColumns(page.rows, missingPiecesOf), next: page.next((file) => file.name) };
+  return { columns: fileColumns(page.rows, servablePiecesOf), next: page.next((file) => file.name) };
 }
 
 export function listDeleted(
   state: State,
   actor: Actor,
   { group_id, from, path }: GroupParams & { readonly from: string | null; readonly path: string },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ): DeletedPage & { moved_to?: string } {
-  const group = syncedGroup(state, actor, group_id);
-  const page = deletedPage(state, group, { within: path, from }, missingPiecesOf);
+  const group = requireSyncedGroup(state, actor, group_id);
+  const page = deletedPage(state, group, { within: path, from }, servablePiecesOf);
   if (from !== null || path === '' || !isEmpty(page) || hasOldRules(state) || state.entries.at(group, path))
     return page;
   const moved_to = laterPathsOf(state, group, path).find(
-    (within) => !isEmpty(deletedPage(state, group, { within, from }, missingPiecesOf)),
+    (within) => !isEmpty(deletedPage(state, group, { within, from }, servablePiecesOf)),
   );
   return moved_to === undefined ? page : { ...page, moved_to };
 }
@@ -152,11 +152,11 @@ function isEmpty({ files, others, resume }: DeletedPage): boolean {
  * first.
  */
 function laterPathsOf(state: State, group: Group, path: string): string[] {
-  const staysAt = (former: string) => narrow(state, wholeTree(state, group), former, since(0)).stays;
+  const staysAt = (former: string) => narrowScope(state, wholeTree(state, group), former, since(0)).stays;
   const latestFirst = (former: string) => [...staysAt(former)].sort((a, b) => b.until - a.until);
   const paths = [
     ...latestFirst(path).map(({ dir }) => dir.prefix.slice(0, -1)),
-    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + lastName(path)),
+    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + leafName(path)),
   ];
   return [...new Set(paths)].filter((later) => later !== path && pathProblem(later) === null).slice(0, LATER_PATHS_MAX);
 }
@@ -165,21 +165,21 @@ function deletedPage(
   state: State,
   group: Group,
   { within, from }: { readonly within: string; readonly from: string | null },
-  missingPiecesOf: typeof noMissingPieces,
+  servablePiecesOf: typeof allPiecesServable,
 ): DeletedPage {
   const files: DeletedFile[] = [];
   const others: DeletedEntry[] = [];
   const tops = new Map<string, string | null>();
   let examined = 0;
   let bytes = 0;
-  for (const { name, rows } of deletedAt(state, group, within, from ?? '', directoriesWithDeleted(state, group))) {
+  for (const { name, rows } of deletedRowsUnder(state, group, within, from ?? '', directoriesWithDeleted(state, group))) {
     if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
-    if (rows.length === 0 || !isReachable(rows[0]!)) continue;
+    if (rows.length === 0 || !hasValidPath(rows[0]!)) continue;
     const { path } = rows[0]!;
     const now = state.entries.at(group, path);
     if (now?.kind === 'file') continue;
     // Several files may have had this name. The last one counts.
-    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, missingPiecesOf) > 0);
+    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, servablePiecesOf) > 0);
     const file = versions.sort((a, b) => a.retired - b.retired).at(-1);
     const tombstone = rows
       .filter(({ retired }) => retired === 0)
@@ -210,7 +210,7 @@ function deletedPage(
  * @param only the directories to enter. A rule must enter all, because the number of its steps is part of the log's
  * rules.
  */
-export function* deletedAt(
+export function* deletedRowsUnder(
   state: State,
   group: Group,
   path: string,
@@ -220,16 +220,16 @@ export function* deletedAt(
   const rowsIn = ({ id }: Directory, name: string): Iterable<Entry>[] =>
     [TOMBSTONES_IN, REMOVED_IN].map((condition) =>
       paged<Entry>((last, limit) =>
-        state.entries.select('place', condition, id, storedName(last ? behind(last.leaf) : name), limit),
+        state.entries.select('place', condition, id, storedName(last ? nameAfter(last.leaf) : name), limit),
       ),
     );
   const source = walkOver(state, rowsIn, only);
   const name = fileNameOfPath(path);
   let parents = [] as Directory[];
-  let dirs = [state.directories.topOf(group)];
+  let dirs = [state.directories.rootOf(group)];
   for (const leaf of path === '' ? [] : path.split('/'))
     [parents, dirs] = [dirs, dirs.flatMap((dir) => state.directories.allNamed(dir, leaf))];
-  const [own] = source.items(parents, name.slice(0, name.length - lastName(path).length), lastName(path));
+  const [own] = source.items(parents, name.slice(0, name.length - leafName(path).length), leafName(path));
   if (own?.name === name && name >= from) yield own;
   yield* walk(source, dirs, path === '' ? '' : `${name}\u2215`, from);
 }

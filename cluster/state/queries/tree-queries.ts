@@ -1,6 +1,6 @@
 // A synced folder's queries (codec/tracker/tree-rpc.ts). Each is read-only and checks the caller's rights.
 
-import { lastName, parentOf } from '../../../codec/group-path.ts';
+import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -15,11 +15,11 @@ import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
-import { isFolderMissing, receives } from '../tree/folders.ts';
+import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
-import { type GroupParams, leftOf, membersGroup, noMissingPieces } from './queries.ts';
+import { type GroupParams, remainingPiecesOf, requireGroupAsMember, allPiecesServable } from './queries.ts';
 
 /**
  * Returns a page of the change feed, without `epoch`, which the state does not know.
@@ -31,7 +31,7 @@ export function changes(
   { group_id, cursor, ...request }: GroupParams & FeedRequest & { readonly cursor?: Cursor | undefined },
   rowsMax?: number,
 ) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const { tree } = group;
   const { daemon } = requireSession(state, actor);
   const { role, joined: memberSince } = requireMember(group, daemon);
@@ -65,18 +65,18 @@ interface PastItem {
 }
 
 export function checkPast(state: State, actor: Actor, params: GroupParams & { readonly items: readonly PastItem[] }) {
-  const group = syncedGroup(state, actor, params.group_id);
+  const group = requireSyncedGroup(state, actor, params.group_id);
   const directories = new FormerDirectories(state, group);
   const past = params.items.map(({ path, hash, listed_at = 0, began = 0 }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
     const purgedAt = state.purges.timeAt(group, hex, path);
     if (purgedAt > 0) return purgedAt >= listed_at;
     // A revision of the same millisecond may be the next one, which the caller has not seen.
-    const superseded = listed_at === 0 ? 0 : state.revisions.madeBefore(group, listed_at);
+    const superseded = listed_at === 0 ? 0 : state.revisions.latestBefore(group, listed_at);
     return directories.at(parentOf(path)).some(({ dir, leftAtMs }) => {
       // The content came to the path after this directory had left it, as in a copy.
       if (leftAtMs < listed_at) return false;
-      const place = { dir, leaf: lastName(path) };
+      const place = { dir, leaf: leafName(path) };
       const entry = state.entries.current(place);
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
@@ -111,9 +111,9 @@ export function checkContents(
   state: State,
   actor: Actor,
   params: GroupParams & { readonly hashes: readonly Uint8Array[] },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = syncedGroup(state, actor, params.group_id);
+  const group = requireSyncedGroup(state, actor, params.group_id);
   const standingOf = (hash: string) => {
     const standing = { retiredAt: 0 as number | null, isHeld: false, isPresent: false };
     for (const file of filesWith(state, group, hash)) {
@@ -126,7 +126,7 @@ export function checkContents(
         .values()
         .some(
           (share) =>
-            share.complete && leftOf(file, share, missingPiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
+            share.complete && remainingPiecesOf(file, share, servablePiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
         );
       if (standing.retiredAt === null && standing.isPresent) break;
     }
@@ -144,11 +144,11 @@ export function checkContents(
 }
 
 export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupParams & { readonly id: string }) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const folder = state.folders.get({ group, daemon, id });
   // A keeper whose record was evicted while it was logged out registers again with a commit.
-  if (folder === undefined || (receives(folder.mode) && !state.keepers.get(group, daemon))) return { folder: null };
+  if (folder === undefined || (isReceivingMode(folder.mode) && !state.keepers.get(group, daemon))) return { folder: null };
   const { token, mode, name, applied, state: own, versions } = folder;
   return { folder: { token, mode, name, applied, ...(own && { state: own }), ...(versions > 0 && { versions }) } };
 }
@@ -158,10 +158,10 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupP
  * @param nowMs reported as `last_seen` for online computers.
  */
 export function listDevices(state: State, actor: Actor, { group_id }: GroupParams, nowMs = state.now) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const caller = requireSession(state, actor).daemon;
   const devices = state.keepers.of(group).map(({ daemon }) => {
-    const folders = daemon.folders.filter((folder) => folder.group === group && receives(folder.mode));
+    const folders = daemon.folders.filter((folder) => folder.group === group && isReceivingMode(folder.mode));
     const [newest] = folders.sort((a, b) => b.seenAt - a.seenAt || (a.id < b.id ? -1 : 1));
     const online = daemon.session?.online ?? false;
     return {
@@ -196,7 +196,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: GroupParam
   return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX), ...history };
 }
 
-export function syncedGroup(state: State, actor: Actor, groupId: string): Group {
+export function requireSyncedGroup(state: State, actor: Actor, groupId: string): Group {
   requireTreeRules(state, 'A synced folder');
-  return membersGroup(state, actor, groupId);
+  return requireGroupAsMember(state, actor, groupId);
 }

@@ -8,9 +8,9 @@ import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { type PathState, stateOf, stateOfEntry } from '../tree/path-history.ts';
-import { ActivityReader, type Change } from './activity-reader.ts';
+import { ActivityReader, type EntryActivity } from './activity-reader.ts';
 import { sourceOf } from './timeline-queries.ts';
-import { syncedGroup } from './tree-queries.ts';
+import { requireSyncedGroup } from './tree-queries.ts';
 
 /** The context for undoing one change to one entry. */
 interface Undo {
@@ -25,7 +25,7 @@ interface Undo {
 
 /** Returns the revert that undoes one change. @throws MtError FILE_EXISTS, NO_SUCH_FILE, NO_SEEDERS */
 export function planUndo(state: State, actor: Actor, { group_id, key, at }: ChangeParams): UndoPlan {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const reader = new ActivityReader(state, group, { ...key, position: key.position + 1 });
   const [change] = reader.changes(
     1,
@@ -37,7 +37,7 @@ export function planUndo(state: State, actor: Actor, { group_id, key, at }: Chan
   return planOf(undo, change);
 }
 
-function planOf(undo: Undo, { event, from }: Change): UndoPlan {
+function planOf(undo: Undo, { event, from }: EntryActivity): UndoPlan {
   if (from !== null) return moveBack(undo);
   if (undo.subject.kind !== 'file') throw forgotten();
   switch (event.type) {

@@ -8,14 +8,14 @@ import type { Reader } from '../log/types.ts';
 import type { HistoryEvent } from '../model/events.ts';
 import type { State } from '../model/state.ts';
 import { historyStartOf } from '../tree/expiry.ts';
-import { displacedVersions, ownEarlier, versionsOf } from '../tree/versions.ts';
+import { displacedVersions, ownEarlierVersions, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
 import {
   copiesOf,
   type FileParams,
   type GroupParams,
-  membersGroup,
-  noMissingPieces,
+  requireGroupAsMember,
+  allPiecesServable,
   type PageParams,
   seedersOnline,
 } from './queries.ts';
@@ -25,13 +25,13 @@ export function listVersions(
   state: State,
   actor: Reader,
   { group_id, file_name, own = actor.isLegacy }: FileParams & { readonly own?: boolean | undefined },
-  missingPiecesOf = noMissingPieces,
+  servablePiecesOf = allPiecesServable,
 ) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = state.entries.file(group, file_name);
   const deleted = listed || removed.length > 0 ? removed : displacedVersions(state, group, file_name);
-  const all = listed ? [...(own ? ownEarlier(state, listed) : earlier), listed] : deleted;
+  const all = listed ? [...(own ? ownEarlierVersions(state, listed) : earlier), listed] : deleted;
   if (all.length === 0) requireFile(state, group, file_name);
   const versions = all.map((file) => {
     // Holders of the same content are counted under the newest version that has it.
@@ -42,8 +42,8 @@ export function listVersions(
       sha1: fromHex(file.content.sha1),
       user_id: file.by,
       at: file.publishedAt,
-      seeders: seedersOnline(counted, missingPiecesOf),
-      copies: copiesOf(counted, missingPiecesOf),
+      seeders: seedersOnline(counted, servablePiecesOf),
+      copies: copiesOf(counted, servablePiecesOf),
     };
   });
   return { versions: versions.reverse() };
@@ -55,7 +55,7 @@ export function history(
   actor: Reader,
   { group_id, file_name, after, limit }: PageParams & GroupParams & { readonly file_name: string | null },
 ) {
-  const group = membersGroup(state, actor, group_id);
+  const group = requireGroupAsMember(state, actor, group_id);
   const numberIn = (text: string): number => Math.min(Number.parseInt(text, 10) || 0, Number.MAX_SAFE_INTEGER);
   const [log_index = 0, position = 0] = (after ?? '').split('.').map(numberIn);
   const isLatest = after === null && file_name === null;

@@ -24,7 +24,7 @@ export abstract class StateRecord {
     return false;
   }
 
-  /** The receipt of the record's saved row, or null. For `RecordStore` only. */
+  /** The receipt of the record's saved row, or null. For `RecordStorage` only. */
   get receipt(): Receipt | null {
     return this.#rowid === 0 ? null : { rowid: this.#rowid, checksum: this.#checksum, digest: 0 };
   }
@@ -48,13 +48,13 @@ const RECORDS = {
   name: 'records',
   columns: {},
   local: {
-    /** `StateRecord.row()` as JSON. The digest covers it through `RecordStore.hash`. */
+    /** `StateRecord.row()` as JSON. The digest covers it through `RecordStorage.hash`. */
     json: 'text',
   },
   indexes: {},
 } as const;
 
-export class RecordStore {
+export class RecordStorage {
   readonly #table: Table<typeof RECORDS>;
   /** Invariant: the hash of all records that are not in `#unhashed`. */
   readonly #hash = new ContentHash();

@@ -19,7 +19,7 @@ export function* paged<T>(fetch: (last: T | undefined, limit: number) => readonl
 }
 
 /** Merges sequences that are sorted by `keyOf`. @returns for each key its items, in the order of their sequences. */
-export function* grouped<T>(sequences: readonly Iterable<T>[], keyOf: (item: T) => string): Generator<T[]> {
+export function* mergeByKey<T>(sequences: readonly Iterable<T>[], keyOf: (item: T) => string): Generator<T[]> {
   const heads = sequences.map((sequence) => {
     const iterator = sequence[Symbol.iterator]();
     return { iterator, next: iterator.next() };

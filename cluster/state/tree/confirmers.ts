@@ -5,11 +5,11 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import { type State, samplesWith } from '../model/state.ts';
 import type { Folder, TreeSnapshot } from '../model/tree-records.ts';
-import { isFolderMissing, receives } from './folders.ts';
+import { isFolderMissing, isReceivingMode } from './folders.ts';
 import { isReleasing } from './holding-jobs.ts';
 
 export function receiversOf({ folders }: Daemon, group: Group): Folder[] {
-  return folders.filter((folder) => folder.group === group && receives(folder.mode));
+  return folders.filter((folder) => folder.group === group && isReceivingMode(folder.mode));
 }
 
 /**

@@ -2,20 +2,20 @@
 // snapshot stay, and age alone never expires a version that a computer still has. Age is measured by the log's clock
 // (clock.ts), so a wrong wall clock expires nothing.
 
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { FILE_METADATA_BYTES, HISTORY_ROW_BYTES, hasOldRules, MOVES_KEPT, TOMBSTONES_KEPT } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, startJob } from '../model/jobs.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { Day } from '../model/tree-records.ts';
+import { DailyCheckpoint } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { noteForgotten } from './link-losses.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
 
-export function addDay(state: State, day: Day): void {
+export function addDay(state: State, day: DailyCheckpoint): void {
   state.days.push(day);
   state.records.insert(day);
 }
@@ -25,11 +25,11 @@ export function isDayOver(state: State, elapsedMs: number): boolean {
   return last !== undefined && elapsedMs - last.elapsed >= DAY_MS;
 }
 
-export function passDay(state: State): void {
+export function advanceDay(state: State): void {
   const { days, elapsed } = state;
   if (!isDayOver(state, elapsed)) return;
-  addDay(state, new Day(state.index, elapsed));
-  while (elapsed - days[0]!.elapsed >= RETIRED_MS) {
+  addDay(state, new DailyCheckpoint(state.index, elapsed));
+  while (elapsed - days[0]!.elapsed >= VERSION_RETENTION_MS) {
     const day = days.shift()!;
     state.records.delete(day);
     startJob(state, { kind: 'sweep', tree: 0, subject: '' }, { until: day.index });
@@ -71,7 +71,7 @@ function isOverQuota(state: State, group: Group): boolean {
 }
 
 /** The daily job: starts the expiry of each group that has a history. */
-export function sweep(state: State, job: Job): boolean {
+export function sweepGroups(state: State, job: Job): boolean {
   const groups = state.groupsInOrder.page(job.position(''), state.budget);
   for (const group of groups) {
     if (historyBytesOf(group) > 0)

@@ -8,7 +8,7 @@ import type { State } from '../model/state.ts';
 import type { Folder } from '../model/tree-records.ts';
 
 /** Reports whether a folder of this mode fetches the group's files. */
-export function receives(mode: FolderMode): boolean {
+export function isReceivingMode(mode: FolderMode): boolean {
   return mode === 'two-way' || mode === 'receive';
 }
 

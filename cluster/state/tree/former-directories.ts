@@ -1,6 +1,6 @@
 // The directories that a folder may mean by a path. A folder follows the group's moves late and one at a time, and its archive follows none,
 // so its paths may combine names that were never in use together. Unlike path-history.ts, this resolves each name at any time.
-import { lastName, parentOf } from '../../../codec/group-path.ts';
+import { leafName, parentOf } from '../../../codec/group-path.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
@@ -19,14 +19,14 @@ export class FormerDirectories {
 
   constructor(state: State, group: Group) {
     this.#state = state;
-    this.#known.set('', [{ dir: state.directories.topOf(group), leftAtMs: Number.POSITIVE_INFINITY }]);
+    this.#known.set('', [{ dir: state.directories.rootOf(group), leftAtMs: Number.POSITIVE_INFINITY }]);
   }
 
   /** Returns the distinct directories that have or had this path. */
   at(path: string): readonly FormerDirectory[] {
     const known = this.#known.get(path);
     if (known) return known;
-    const found = this.at(parentOf(path)).flatMap((parent) => this.#children(parent, lastName(path)));
+    const found = this.at(parentOf(path)).flatMap((parent) => this.#children(parent, leafName(path)));
     const latest = new Map(found.sort((a, b) => a.leftAtMs - b.leftAtMs).map((one) => [one.dir.id, one]));
     this.#known.set(path, [...latest.values()]);
     return this.#known.get(path)!;

@@ -12,7 +12,7 @@ import { filesWith, type State } from '../model/state.ts';
 /** This many versions of a content never need a job, and take nothing of the budget. */
 const TWINS_FREE = 4;
 
-export type Declaration =
+export type HoldingDeclaration =
   /** `isFetch`: record a fetch in the group's history. */
   | { readonly kind: 'hold'; readonly isFetch: boolean }
   /** `fallsBack`: an earlier version replaces a current one that nobody holds. */
@@ -20,7 +20,7 @@ export type Declaration =
 
 /** A job's cursor. */
 export interface HoldingPosition {
-  readonly declaration: Declaration;
+  readonly declaration: HoldingDeclaration;
   /** The rank up to which the versions were visited. */
   readonly after: number;
   /** Whether this pass has changed any. */
@@ -37,7 +37,7 @@ export const HOLDING_POSITION_FORMAT = storedFormat<HoldingPosition>({
  * Returns the versions with this content if the command's budget covers them all. Otherwise starts a job and returns
  * none.
  */
-export function twinsOrJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: Declaration): File[] {
+export function versionsOrStartJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: HoldingDeclaration): File[] {
   if (state.version < RULES_SINCE.batchedReports) return [...filesWith(state, group, hash)];
   for (const kind of ['hold', 'release'] as const) {
     const earlier = state.jobs.byKey.get(keyOf(kind, group, hash, daemon));
@@ -93,6 +93,6 @@ export function subjectOf(
   return { hash, daemon: state.users.get(userId)?.daemons.get(fingerprint) };
 }
 
-function keyOf(kind: Declaration['kind'], group: Group, hash: string, { user, fingerprint }: Daemon): JobKey {
+function keyOf(kind: HoldingDeclaration['kind'], group: Group, hash: string, { user, fingerprint }: Daemon): JobKey {
   return { kind, tree: group.number, subject: `${hash}/${user.id}/${fingerprint}` };
 }

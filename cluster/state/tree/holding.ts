@@ -4,7 +4,7 @@
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
-import { JOB_ROWS_PER_COMMAND, KEPT_FACTOR } from '../base/limits.ts';
+import { JOB_ROWS_PER_COMMAND, KEEPER_QUOTA_FACTOR } from '../base/limits.ts';
 import { withLost } from '../base/past-contents.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
@@ -13,13 +13,13 @@ import type { State } from '../model/state.ts';
 import { filesWith, samplesWith } from '../model/state.ts';
 import { countsForEviction, countsWithoutProof, receiversOf } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
-import { isReleasing, twinsOrJob } from './holding-jobs.ts';
-import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
+import { isReleasing, versionsOrStartJob } from './holding-jobs.ts';
+import { forgetLost, enforceVersionLimit, ownEarlierVersions, eventFileFields, publishNextVersion } from './versions.ts';
 
 /** Returns how many current versions the user's daemons may share in total. */
-export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
+export function shareLimitOf(state: State, user: User, keeps = state.keepers.hasUser(user)): number {
   if (user.isStore) return Number.POSITIVE_INFINITY;
-  return state.limits.filesPerUser * (keeps ? KEPT_FACTOR : 1);
+  return state.limits.filesPerUser * (keeps ? KEEPER_QUOTA_FACTOR : 1);
 }
 
 /**
@@ -34,15 +34,15 @@ export function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean 
   if (share?.complete) return false;
   const isFull = user.shareCount >= state.limits.filesPerUser && user.shareCount >= shareLimitOf(state, user);
   if (share === undefined && file.retired === 0 && isFull) return false;
-  shareWhole(tx, file, daemon);
+  addCompleteShare(tx, file, daemon);
   return true;
 }
 
 /** Makes the daemon a complete sharer, ignoring its user's limit. */
-export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
+export function addCompleteShare(tx: Transaction, file: File, daemon: Daemon): void {
   const share = file.sharers.get(daemon);
   if (share?.complete) return;
-  const about = { ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+  const about = { ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
   tx.state.entries.setShare(file, daemon, true);
   tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
 }
@@ -52,8 +52,8 @@ export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
  * @param isFetch record a fetch in the group's history.
  * @returns the current versions that the daemon did not have before, except those left to a job.
  */
-export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string, isFetch: boolean): File[] {
-  const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'hold', isFetch }).sort(byNameAndAge);
+export function holdContent(tx: Transaction, group: Group, daemon: Daemon, hash: string, isFetch: boolean): File[] {
+  const files = versionsOrStartJob(tx.state, group, daemon, hash, { kind: 'hold', isFetch }).sort(byNameAndAge);
   // Of several versions of one name with the same content, the newest counts the holders.
   const counting = files.filter(({ dir, leaf }, i) => files[i + 1]?.dir !== dir || files[i + 1]?.leaf !== leaf);
   return counting.filter((file) => addHolder(tx, file, daemon) && file.retired === 0);
@@ -94,8 +94,8 @@ export function inheritFrom(tx: Transaction, file: File, source: File): void {
  * @param fallsBack whether a job replaces a version that loses its last copy with an earlier one.
  * @returns the current versions whose last copy this was, except those left to a job.
  */
-export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string, fallsBack = false): File[] {
-  const files = twinsOrJob(tx.state, group, daemon, hash, { kind: 'release', fallsBack });
+export function releaseContent(tx: Transaction, group: Group, daemon: Daemon, hash: string, fallsBack = false): File[] {
+  const files = versionsOrStartJob(tx.state, group, daemon, hash, { kind: 'release', fallsBack });
   return files.filter((file) => removeHolder(tx, file, daemon));
 }
 
@@ -103,7 +103,7 @@ export function release(tx: Transaction, group: Group, daemon: Daemon, hash: str
 export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
   const share = file.sharers.get(daemon);
   if (share === undefined) return false;
-  tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+  tx.emit({ type: 'share_stopped', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
   tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) forgetLost(tx.state, file);
   return file.retired === 0 && share.complete && file.completeCount === 0;
@@ -134,7 +134,7 @@ export function otherHolders(state: State, group: Group, daemon: Daemon, hash: s
  * anything since the proof was requested does not count: it may have deleted the confirmed file, and hold the content
  * only under another name.
  */
-export function isProven(
+export function isEvictionProven(
   state: State,
   group: Group,
   daemon: Daemon,
@@ -201,7 +201,7 @@ export function mayEvict(state: State, group: Group, daemon: Daemon, hash: strin
  */
 export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): boolean {
   if (tx.state.version < RULES_SINCE.trees) return false;
-  const held = ownEarlier(tx.state, file)
+  const held = ownEarlierVersions(tx.state, file)
     .filter(({ completeCount }) => completeCount > 0)
     .at(-1);
   if (held !== undefined) publishAgain(tx, file, held, cause, 'lost');
@@ -218,7 +218,7 @@ export function fallBackFromWithdrawn(tx: Transaction, file: File, holder: Daemo
   if (tx.state.version < RULES_SINCE.withdrawalFallback || receiversOf(holder, file.group).length > 0) return false;
   const isBehind = (daemon: Daemon): boolean =>
     receiversOf(daemon, file.group).some(({ applied }) => applied < file.began);
-  const held = ownEarlier(tx.state, file)
+  const held = ownEarlierVersions(tx.state, file)
     .reverse()
     .find(({ sharers }) => sharers.values().some(({ daemon, complete }) => complete && isBehind(daemon)));
   if (held !== undefined) publishAgain(tx, file, held, holder.user, 'withdrawn');
@@ -234,17 +234,17 @@ function publishAgain(
   file: File,
   held: File,
   cause: Pick<User, 'id'>,
-  fate: 'lost' | 'withdrawn',
+  outcome: 'lost' | 'withdrawn',
 ): void {
-  const next = succeed(tx, file, held.content, { id: held.by }, file.publisher, held);
+  const next = publishNextVersion(tx, file, held.content, { id: held.by }, file.publisher, held);
   // A version that was retired before rules 3 has no `began`.
   const fallbackTo = held.fallbackTo || held.began || 1;
-  if (fate === 'lost') markFallback(tx.state, next, file, fallbackTo);
+  if (outcome === 'lost') markFallback(tx.state, next, file, fallbackTo);
   else tx.state.entries.update(next, { fallbackTo });
   const { size, manifestHash } = next.content;
   const content = { version: next.version, size, manifest_hash: fromHex(manifestHash) };
-  tx.emit({ type: 'file_restored', ...placeOf(next), user_id: cause.id, ...content });
-  makeRoom(tx.state, next);
+  tx.emit({ type: 'file_restored', ...eventFileFields(next), user_id: cause.id, ...content });
+  enforceVersionLimit(tx.state, next);
 }
 
 /**

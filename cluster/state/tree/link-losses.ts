@@ -22,7 +22,7 @@ export function lossesOf(state: State, link: Link): LinkLosses {
 
 /** Initialises every link's losses at the upgrade to rules 5. */
 export function adoptEarlierLosses({ gateway }: State): void {
-  for (const link of gateway.linksByEnd.values()) gateway.setLosses(link, possibleLosses(link));
+  for (const link of gateway.linksByExpiry.values()) gateway.setLosses(link, possibleLosses(link));
 }
 
 function possibleLosses({ terms: { mode, revision, group } }: Link): LinkLosses {

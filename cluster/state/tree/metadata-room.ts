@@ -8,14 +8,14 @@ import type { Content, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 
 /** Reports whether a content fits in the user's metadata quota. @param instead the listed file that it replaces. */
-export function hasMetadataRoom({ policy, version }: State, user: User, content: Content, instead?: File): boolean {
+export function hasMetadataQuota({ policy, version }: State, user: User, content: Content, instead?: File): boolean {
   const more = metadataSizeOf(content) - (instead ? metadataSizeOf(instead.content) : 0);
   return version < 2 || more <= 0 || user.metadataBytes - user.retiredBytes + more <= policy.metadataPerUser;
 }
 
 /** Throws FORBIDDEN unless the content fits in the user's metadata quota. */
-export function requireMetadataRoom(state: State, user: User, content: Content, instead?: File): void {
-  if (hasMetadataRoom(state, user, content, instead)) return;
+export function requireMetadataQuota(state: State, user: User, content: Content, instead?: File): void {
+  if (hasMetadataQuota(state, user, content, instead)) return;
   const { metadataPerUser } = state.policy;
   const kib = (bytes: number) => `${Math.ceil(bytes / 1024)} KiB`;
   throw new MtError(

@@ -12,8 +12,8 @@ import type { Group, User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { hasFolder } from './folders.ts';
-import { clearPlace, descendantsOf, makeParents, revised, talliesBelow, vacate } from './tree.ts';
-import { forgetLost, placeOf, versionsAt } from './versions.ts';
+import { clearPlace, descendantsOf, makeParents, stampRevision, talliesBelow, vacate } from './tree.ts';
+import { forgetLost, eventFileFields, versionsAt } from './versions.ts';
 
 export function move(tx: Transaction, root: Entry, to: string, user: User): void {
   const { state } = tx;
@@ -22,11 +22,11 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
   const counted = isDirectory ? talliesBelow(state, root).filter(({ kind }) => kind !== 'version') : [];
   const entryCount = counted.reduce((sum, { count }) => sum + count, 1);
   // Since rules 4, the directories of one command share a budget for their files' events.
-  const isTold = entryCount <= MOVE_EVENTS_MAX && (hasOldRules(state) || entryCount === 1 || state.budget > 0);
-  const isListed = isDirectory && (isTold || hasOldRules(state));
+  const emitsFileEvents = entryCount <= MOVE_EVENTS_MAX && (hasOldRules(state) || entryCount === 1 || state.budget > 0);
+  const isListed = isDirectory && (emitsFileEvents || hasOldRules(state));
   const entries = [root, ...(isListed ? descendantsOf(state, root) : [])].reverse();
-  const told = isTold
-    ? entries.filter(({ kind }) => kind === 'file').map((file) => ({ file, old: placeOf(file) }))
+  const reportedFiles = emitsFileEvents
+    ? entries.filter(({ kind }) => kind === 'file').map((file) => ({ file, old: eventFileFields(file) }))
     : [];
   if (isListed) state.budget -= entryCount;
 
@@ -42,15 +42,15 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
   }
 
   // Older daemons know no moves.
-  for (const { file, old } of told) {
+  for (const { file, old } of reportedFiles) {
     const { version, content } = file;
     const manifest_hash = fromHex(content.manifestHash);
     tx.emit({ type: 'file_removed', ...old, reason: 'moved', manifest_hash, version });
-    tx.emit({ type: 'file_added', ...placeOf(file), user_id: user.id, size: content.size, manifest_hash, version });
+    tx.emit({ type: 'file_added', ...eventFileFields(file), user_id: user.id, size: content.size, manifest_hash, version });
   }
-  if (isTold) return;
+  if (emitsFileEvents) return;
   const about = (name: string) => ({
-    ...placeOf({ group, name, hidden: isHiddenName(name) }),
+    ...eventFileFields({ group, name, hidden: isHiddenName(name) }),
     user_id: user.id,
     entries: entryCount,
   });
@@ -76,7 +76,7 @@ function moveEntry(state: State, entry: Entry, { dir, leaf }: Place): void {
       state.entries.update(version, { dir, leaf, wasHidden });
     }
     if (isFile) dropStaying(state, entry as File);
-    state.entries.update(entry, { dir, leaf, wasHidden, past, ...revised(state, entry.group) });
+    state.entries.update(entry, { dir, leaf, wasHidden, past, ...stampRevision(state, entry.group) });
   });
 }
 

@@ -105,7 +105,7 @@ export class Overlay {
   readonly #top: Children;
 
   constructor(state: State, group: Group) {
-    this.#top = new Children(state, state.directories.topOf(group));
+    this.#top = new Children(state, state.directories.rootOf(group));
   }
 
   /** Returns the slots of the path's ancestors, outermost first, followed by its own. */

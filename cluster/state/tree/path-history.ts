@@ -4,15 +4,15 @@
  *
  *   mv p q at r7:      directory 12 is `p` during [0, 7) and `q` during [7, ∞)
  */
-import { lastName, parentOf, pathProblem } from '../../../codec/group-path.ts';
+import { leafName, parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { Directory, Move } from '../model/directories.ts';
-import { behind } from '../model/entries.ts';
+import { nameAfter } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type EntryKind, NO_STAMP, type Stamp, unpackTime } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { mergeByKey, mapped, paged } from '../storage/sequences.ts';
 import { type Walk, walk } from './walk.ts';
 
 const FOREVER = Number.MAX_SAFE_INTEGER;
@@ -49,16 +49,16 @@ export interface PathRecords {
 }
 
 /** The revisions that a read is about, both included. */
-export interface Window {
+export interface RevisionWindow {
   readonly since: number;
   readonly until: number;
   /** Paths that have not changed after `since` may be left out. */
   readonly onlyChanged?: true;
 }
-export const since = (revision: number): Window => ({ since: revision, until: FOREVER });
+export const since = (revision: number): RevisionWindow => ({ since: revision, until: FOREVER });
 
 /** A directory while it was at some path: from the revision `from` to before `until`. */
-export interface Stay {
+export interface DirectoryStay {
   readonly dir: Directory;
   readonly from: number;
   readonly fromStamp: Stamp;
@@ -69,11 +69,11 @@ export interface Stay {
 /** A path, and the directories that were there. */
 export interface Scope {
   readonly path: string;
-  readonly stays: readonly Stay[];
+  readonly stays: readonly DirectoryStay[];
 }
 
 export function wholeTree(state: State, group: Group): Scope {
-  return scopeOfDirectory(state.directories.topOf(group));
+  return scopeOfDirectory(state.directories.rootOf(group));
 }
 
 /** Returns a scope that treats the directory as if it had always been at its present path. */
@@ -93,14 +93,14 @@ export function flatPrefixAt(state: State, dir: Directory, revision: number): st
 }
 
 /** Narrows a scope to a path at or below it. */
-export function narrow(state: State, scope: Scope, path: string, window: Window): Scope {
+export function narrowScope(state: State, scope: Scope, path: string, window: RevisionWindow): Scope {
   let { stays } = scope;
   const names = path.split('/').slice(scope.path === '' ? 0 : scope.path.split('/').length);
   for (const name of path === '' ? [] : names) stays = staysAt(state, stays, name, window);
   return { path, stays };
 }
 
-function staysAt(state: State, parents: readonly Stay[], name: string, window: Window): Stay[] {
+function staysAt(state: State, parents: readonly DirectoryStay[], name: string, window: RevisionWindow): DirectoryStay[] {
   return directoriesOf(parents).flatMap((parent) => {
     const condition = "old_parent = ? AND old_name || '/' = ? AND revision > ? ORDER BY revision, dir";
     const { moves } = state.directories;
@@ -115,7 +115,7 @@ function staysAt(state: State, parents: readonly Stay[], name: string, window: W
 }
 
 /** Returns the periods that a directory spent in one of the parents, where it is now or was until a move. */
-function staysOf(state: State, parents: readonly Stay[], child: Directory | Move, window: Window): Stay[] {
+function staysOf(state: State, parents: readonly DirectoryStay[], child: Directory | Move, window: RevisionWindow): DirectoryStay[] {
   const { directories } = state;
   const own =
     'old_parent' in child
@@ -132,7 +132,7 @@ function staysOf(state: State, parents: readonly Stay[], child: Directory | Move
   const fromStamp = arrival ? stampOf(arrival) : NO_STAMP;
   return parents
     .filter(({ dir }) => dir.id === own.parent)
-    .map((outer): Stay => {
+    .map((outer): DirectoryStay => {
       const start = outer.from > own.from ? outer : { from: own.from, fromStamp };
       const end = outer.until < own.until ? outer : own;
       return {
@@ -147,9 +147,9 @@ function staysOf(state: State, parents: readonly Stay[], child: Directory | Move
 }
 
 /** Returns the history of one path below the scope, within the window. */
-export function recordsAt(state: State, scope: Scope, path: string, window: Window): PathRecords {
-  const { stays } = narrow(state, scope, parentOf(path), window);
-  const leaf = lastName(path);
+export function recordsAt(state: State, scope: Scope, path: string, window: RevisionWindow): PathRecords {
+  const { stays } = narrowScope(state, scope, parentOf(path), window);
+  const leaf = leafName(path);
   const rows = directoriesOf(stays).flatMap((dir): (Span | Entry)[] => {
     const entry = state.entries.live({ dir, leaf });
     const spans = state.spans.table.select('place', SPANS_AT, dir.id, storedName(leaf), window.since, window.until);
@@ -159,7 +159,7 @@ export function recordsAt(state: State, scope: Scope, path: string, window: Wind
 }
 
 /** Returns the history of one entry, as if it had always had its present path. */
-export function recordsOfEntry(state: State, entry: Entry, window: Window): PathRecords {
+export function recordsOfEntry(state: State, entry: Entry, window: RevisionWindow): PathRecords {
   const { path, group, id } = entry;
   const condition = 'id > 0 AND tree = ? AND id = ? AND ended > ? ORDER BY revision';
   const spans = state.spans.table.select('id', condition, group.number, id, window.since);
@@ -167,13 +167,13 @@ export function recordsOfEntry(state: State, entry: Entry, window: Window): Path
 }
 
 /** Returns the histories of the paths directly in a directory, sorted, starting at the name `from`. */
-export function childrenOf(state: State, { path, stays }: Scope, window: Window, from: string): Iterable<PathRecords> {
+export function childrenOf(state: State, { path, stays }: Scope, window: RevisionWindow, from: string): Iterable<PathRecords> {
   const prefix = path === '' ? '' : `${path}/`;
   const sequences = directoriesOf(stays).flatMap((dir): Iterable<Span | Entry>[] => {
     const hasStayed =
       window.onlyChanged && stays.length === 1 && stays[0]!.from <= window.since && stays[0]!.until === FOREVER;
     const entries = paged<Entry>((last, limit) => {
-      const name = storedName(last ? behind(last.leaf) : from);
+      const name = storedName(last ? nameAfter(last.leaf) : from);
       return state.entries.select('place', ENTRIES_IN, dir.id, name, hasStayed ? window.since : -1, limit);
     });
     const spans = paged<Span>((last, limit) => {
@@ -183,15 +183,15 @@ export function childrenOf(state: State, { path, stays }: Scope, window: Window,
     return [spans, entries];
   });
   const nameOf = (row: Span | Entry): string => ('leaf' in row ? row.leaf : row.name);
-  return mapped(grouped(sequences, nameOf), (rows) => stitched(prefix + nameOf(rows[0]!), stays, rows));
+  return mapped(mergeByKey(sequences, nameOf), (rows) => stitched(prefix + nameOf(rows[0]!), stays, rows));
 }
 
 /**
  * Yields the histories of all paths below a scope, sorted, starting at `from`. Each directory begins with an empty
  * placeholder.
  */
-export function pathsOf(state: State, scope: Scope, window: Window, from: string): Generator<PathRecords> {
-  const source: Walk<readonly Stay[], PathRecords> = {
+export function pathsOf(state: State, scope: Scope, window: RevisionWindow, from: string): Generator<PathRecords> {
+  const source: Walk<readonly DirectoryStay[], PathRecords> = {
     separator: '/',
     items: (stays, prefix, name) => childrenOf(state, { path: prefix.slice(0, -1), stays }, window, name),
     branches: (stays, key) => branchesOf(state, stays, window, key),
@@ -205,10 +205,10 @@ export function pathsOf(state: State, scope: Scope, window: Window, from: string
 
 function* branchesOf(
   state: State,
-  parents: readonly Stay[],
-  window: Window,
+  parents: readonly DirectoryStay[],
+  window: RevisionWindow,
   from: string,
-): Generator<readonly [string, Stay[]]> {
+): Generator<readonly [string, DirectoryStay[]]> {
   const { directories } = state;
   const sequences = directoriesOf(parents).flatMap((parent): Iterable<Directory | Move>[] => {
     const left = paged<Move>((last, limit) => {
@@ -228,14 +228,14 @@ function* branchesOf(
     return [parent.group.counts.moves === 0 ? [] : left, directories.childrenOf(parent, '/', from)];
   });
   const nameOf = (child: Directory | Move): string => ('old_name' in child ? child.old_name : child.name);
-  for (const children of grouped(sequences, (child) => `${nameOf(child)}/`)) {
+  for (const children of mergeByKey(sequences, (child) => `${nameOf(child)}/`)) {
     const stays = children.flatMap((child) => staysOf(state, parents, child, window));
     if (stays.length > 0) yield [nameOf(children[0]!), stays];
   }
 }
 
 /** Builds a path's history by clipping one name's rows to the periods that their directories were at that path. */
-function stitched(path: string, stays: readonly Stay[], rows: readonly (Span | Entry)[]): PathRecords {
+function stitched(path: string, stays: readonly DirectoryStay[], rows: readonly (Span | Entry)[]): PathRecords {
   let now: PathState | undefined;
   const spans: PastState[] = [];
   for (const { dir, from, fromStamp, until, untilStamp } of stays) {
@@ -325,7 +325,7 @@ function stampOf({ author, at }: Span | Move): Stamp {
   return { by: author, at };
 }
 
-export function directoriesOf(stays: readonly Stay[]): Directory[] {
+export function directoriesOf(stays: readonly DirectoryStay[]): Directory[] {
   return stays.length === 1 ? [stays[0]!.dir] : [...new Map(stays.map(({ dir }) => [dir.id, dir])).values()];
 }
 

@@ -10,15 +10,15 @@ import { storedName } from '../storage/database.ts';
 const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
 
 /** Returns the entry that collides, ignoring case, with a new file or the outermost directory that it would create. */
-export function obstacleTo(state: State, group: Group, path: string): Entry | undefined {
+export function findCaseCollision(state: State, group: Group, path: string): Entry | undefined {
   const parent = parentOf(path);
   return parent === '' || state.entries.at(group, parent)
-    ? entryLike(state, group, path)
-    : obstacleTo(state, group, parent);
+    ? findIgnoringCase(state, group, path)
+    : findCaseCollision(state, group, parent);
 }
 
 /** Returns the entry at the path, or else a sibling whose name differs only in case. Most disks cannot hold both. */
-export function entryLike(state: State, group: Group, path: string): Entry | undefined {
+export function findIgnoringCase(state: State, group: Group, path: string): Entry | undefined {
   const { entries } = state;
   const entry = entries.at(group, path);
   const place = entries.place(group, path);

@@ -1,8 +1,8 @@
 // Keeps the earlier states of a tree's places. A span that a snapshot contains is pinned: it is never thinned or forgotten.
 //
 // A span records what a place held between two revisions, so an earlier tree is a query, and a snapshot is only a pinned revision.
-import { leastWorth } from '../../../codec/thinning.ts';
-import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
+import { firstToThin } from '../../../codec/thinning.ts';
+import { hasOldRules, LATEST_VERSIONS_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File, packTime } from '../model/entry.ts';
 import { type Job, startJob } from '../model/jobs.ts';
@@ -75,8 +75,8 @@ export function thinSpans(state: State, place: Place): boolean {
   const free = spans.filter((span) => !isInSnapshot(group, span));
   if (free.length <= RETIRED_PER_FILE_MAX) return false;
   const predecessors = new Map(spans.map((span) => [span.ended, span]));
-  const candidates = free.slice(0, -LATEST_KEPT).filter(({ revision }) => predecessors.has(revision));
-  const span = leastWorth(candidates, ({ at, end_at }) => ({ fromMs: at, untilMs: end_at }), state.now);
+  const candidates = free.slice(0, -LATEST_VERSIONS_KEPT).filter(({ revision }) => predecessors.has(revision));
+  const span = firstToThin(candidates, ({ at, end_at }) => ({ fromMs: at, untilMs: end_at }), state.now);
   if (span === undefined) return false;
   const before = predecessors.get(span.revision)!;
   // A file that stands in for another is known as thinned. Anything else hides that there was one.

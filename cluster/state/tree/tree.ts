@@ -25,7 +25,7 @@ interface Parents {
   readonly origin: number;
 }
 
-export function treeOf(state: State, group: Group): Tree {
+export function ensureTree(state: State, group: Group): Tree {
   if (group.tree !== null) return group.tree;
   const tree = new Tree(group);
   // The group has had no files, unless this is the upgrade to rules 3.
@@ -55,12 +55,12 @@ export function changeTree(
 /** Sets the tree's revision to the current log index, after a change of its entries or the group's settings. */
 export function raiseRevision(state: State, group: Group): void {
   if (state.version < RULES_SINCE.trees) return;
-  const tree = treeOf(state, group);
+  const tree = ensureTree(state, group);
   if (tree.revision !== state.index) changeTree(state, tree, { revision: state.index });
 }
 
 /** Raises the tree's revision. @returns the fields that give it to an entry. */
-export function revised(state: State, group: Group): Pick<Entry, 'revision' | 'stamp'> {
+export function stampRevision(state: State, group: Group): Pick<Entry, 'revision' | 'stamp'> {
   raiseRevision(state, group);
   return { revision: state.index, stamp: state.stamp };
 }
@@ -68,7 +68,7 @@ export function revised(state: State, group: Group): Pick<Entry, 'revision' | 's
 /** Gives an entry the current revision. */
 export function touchEntry(state: State, entry: Entry, change: EntryChange = {}): void {
   endSpan(state, entry);
-  state.entries.update(entry, { ...change, ...revised(state, entry.group) });
+  state.entries.update(entry, { ...change, ...stampRevision(state, entry.group) });
 }
 
 /** Deletes the tombstone, symlink or implicit directory at a place. @returns what the path held before. */
@@ -82,9 +82,9 @@ export function clearPlace(state: State, place: Place): string {
 
 /** Allocates the id, revision and stamp of a new entry. */
 export function newIdentity(state: State, group: Group): Pick<Entry, 'id' | 'revision' | 'stamp'> {
-  const tree = treeOf(state, group);
+  const tree = ensureTree(state, group);
   changeTree(state, tree, { lastId: tree.lastId + 1 });
-  return { id: tree.lastId, ...revised(state, group) };
+  return { id: tree.lastId, ...stampRevision(state, group) };
 }
 
 export function makeParents(state: State, { dir }: Place, parents: Parents): void {
@@ -96,7 +96,7 @@ export function createDirectory(state: State, place: Place, parents: Parents): v
   createEntry(state, new Entry(place.dir, place.leaf, 'directory', parents.maker), parents);
 }
 
-export function createLink(state: State, { dir, leaf }: Place, target: string, maker: User): void {
+export function createSymlink(state: State, { dir, leaf }: Place, target: string, maker: User): void {
   createEntry(state, Object.assign(new Entry(dir, leaf, 'link', maker), { target }), { maker, origin: state.index });
 }
 
@@ -111,7 +111,7 @@ function createEntry(state: State, entry: Entry, parents: Parents): void {
  * publisher pays for new parent directories. @returns the fields that make the version an entry.
  */
 export function makeFileEntry(state: State, file: File): EntryChange {
-  treeOf(state, file.group);
+  ensureTree(state, file.group);
   const before = state.entries.live(file);
   if (before?.kind === 'directory') {
     for (const empty of [before, ...descendantsOf(state, before)].reverse()) removeEntry(state, empty);
@@ -130,7 +130,7 @@ export function makeFileEntry(state: State, file: File): EntryChange {
 export function inheritEntry(state: State, file: File): EntryChange {
   endSpan(state, file);
   const { id, origin, past, content, group } = file;
-  return { began: state.index, id, origin, past: withPast(past, content.manifestHash), ...revised(state, group) };
+  return { began: state.index, id, origin, past: withPast(past, content.manifestHash), ...stampRevision(state, group) };
 }
 
 /** Removes a directory or symlink. */
@@ -149,7 +149,7 @@ export function vacate(state: State, entry: Entry, content: string, leave: () =>
   Object.assign(
     tombstone,
     { id: hasOldRules(state) ? 0 : id, past: withPast(entry.past, content) },
-    revised(state, group),
+    stampRevision(state, group),
   );
   const lock = lockOf(entry);
   state.gateway.noteVacated(entry);

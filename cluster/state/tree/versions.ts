@@ -4,11 +4,11 @@
 import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
-import { leastWorth } from '../../../codec/thinning.ts';
+import { firstToThin } from '../../../codec/thinning.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { manages } from '../access/guards.ts';
+import { isGroupManager } from '../access/guards.ts';
 import type { Transaction } from '../access/transaction.ts';
-import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
+import { hasOldRules, LATEST_VERSIONS_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
 import { fileRefusal } from '../base/quoting.ts';
 import type { EntryChange, Place } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
@@ -41,7 +41,7 @@ export function versionsAt(state: State, place: Place | undefined): Versions {
 }
 
 /** Returns a listed file's earlier versions, without those of a deleted file whose name it took. */
-export function ownEarlier(state: State, file: File): File[] {
+export function ownEarlierVersions(state: State, file: File): File[] {
   return versionsAt(state, file).earlier.filter(({ version }) => version >= file.origin);
 }
 
@@ -67,13 +67,13 @@ export function isRemoved(state: State, file: File): boolean {
  * Reports whether a member's daemon may fetch the version. A removed file that is in no snapshot is only for keepers
  * and for users who may restore it.
  */
-export function mayHave(state: State, file: File, daemon: Daemon): boolean {
+export function mayFetchVersion(state: State, file: File, daemon: Daemon): boolean {
   if (!isRemoved(state, file) || state.spans.isPinned(file.group, file.content.manifestHash)) return true;
   return mayEdit(file, daemon.user) || state.keepers.get(file.group, daemon) !== undefined;
 }
 
 /** Returns all versions under this name that have this content. A holder may be recorded with any of them. */
-export function allWith(state: State, group: Group, name: string, manifestHash: string): File[] {
+export function versionsWithContent(state: State, group: Group, name: string, manifestHash: string): File[] {
   const withContent = (place: Place): File[] =>
     state.entries
       .allAt(place)
@@ -89,7 +89,7 @@ function displacedPlaces(state: State, group: Group, path: string): Place[] {
   if (hasOldRules(state)) return [];
   const names = path.split('/');
   const leaf = names.pop()!;
-  let directories = [state.directories.topOf(group)];
+  let directories = [state.directories.rootOf(group)];
   for (const name of names) directories = directories.flatMap((parent) => state.directories.allNamed(parent, name));
   return directories.filter(({ isDisplaced }) => isDisplaced).map((dir) => ({ dir, leaf }));
 }
@@ -121,7 +121,7 @@ export function hasCopies(files: readonly File[], { content }: File): boolean {
  * Returns the version that `restore_file` names. A null `version` means the version before the last save, or for a
  * removed file, the newest that this user may restore.
  */
-export function versionMeant(
+export function versionToRestore(
   state: State,
   { group, name, version }: { group: Group; name: string; version: number | null },
   user: User,
@@ -147,7 +147,7 @@ function isStartOfSave({ content, writer, publishedAt }: File, next: File): bool
  * Publishes a version after `before`, which may be the listed one or that with which the file was removed.
  * @param publisher of the file from now on
  */
-export function succeed(
+export function publishNextVersion(
   tx: Transaction,
   before: File,
   content: Content,
@@ -213,7 +213,7 @@ function retireFile(state: State, file: File, removed: boolean): void {
 }
 
 /** Returns the fields by which events name a file. */
-export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | 'hidden'>): {
+export function eventFileFields({ group, name, hidden }: Pick<File, 'group' | 'name' | 'hidden'>): {
   group_id: string;
   file_name: string;
   hidden?: true;
@@ -238,7 +238,7 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
  * that copy elsewhere, it reports it again. Shares of older versions stay, for restores.
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
-  for (const earlier of ownEarlier(state, file).reverse()) {
+  for (const earlier of ownEarlierVersions(state, file).reverse()) {
     const share = earlier.sharers.get(daemon);
     if (share !== undefined) state.entries.setShare(earlier, daemon, null);
     if (share?.complete) return;
@@ -247,7 +247,7 @@ export function endLatestEarlierShare(state: State, file: File, daemon: Daemon):
 
 /** Removes the daemon's shares of all earlier versions of this file. */
 export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
-  for (const earlier of ownEarlier(state, file))
+  for (const earlier of ownEarlierVersions(state, file))
     if (earlier.sharers.has(daemon)) state.entries.setShare(earlier, daemon, null);
 }
 
@@ -266,7 +266,7 @@ export function retire(state: State, file: File): void {
     for (const one of own.reverse()) gatherCopies(state, removed, one);
   }
   forgetLost(state, file);
-  makeRoom(state, file);
+  enforceVersionLimit(state, file);
 }
 
 /** Deletes a removed file's versions once none has a copy or is pinned. */
@@ -279,7 +279,7 @@ export function forgetLost(state: State, file: File): void {
 }
 
 /** Keeps the earlier versions of a file within bounds. */
-export function makeRoom(state: State, place: Place): void {
+export function enforceVersionLimit(state: State, place: Place): void {
   if (state.entries.summary(place).count > RETIRED_PER_FILE_MAX && mayThinNow(state, place)) thinVersions(state, place);
   if (hasOldRules(state)) limitVersions(state);
 }
@@ -310,26 +310,26 @@ export function forgetVersion(state: State, file: File): void {
 }
 
 /**
- * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest LATEST_KEPT
+ * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest LATEST_VERSIONS_KEPT
  * always stay.
  */
 function leastMissed(state: State, versions: readonly File[]): File {
-  const old = versions.slice(0, -LATEST_KEPT);
+  const old = versions.slice(0, -LATEST_VERSIONS_KEPT);
   if (state.version >= RULES_SINCE.trees) {
     const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
-    return old.find(({ completeCount }) => completeCount === 0) ?? leastWorth(old, lifetimeOf, state.now)!;
+    return old.find(({ completeCount }) => completeCount === 0) ?? firstToThin(old, lifetimeOf, state.now)!;
   }
-  const lifeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
+  const heldLifetimeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
     completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;
-  return old.reduce((least, file) => (lifeOf(file) < lifeOf(least) ? file : least));
+  return old.reduce((least, file) => (heldLifetimeOf(file) < heldLifetimeOf(least) ? file : least));
 }
 
-function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {
-  return publisher === user || manages(group, user);
+function isPublisherOrManager({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {
+  return publisher === user || isGroupManager(group, user);
 }
 
 export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {
-  return file.group.everyoneEdits || user.isStore || looksAfter(file, user);
+  return file.group.everyoneEdits || user.isStore || isPublisherOrManager(file, user);
 }
 
 /**
@@ -347,7 +347,7 @@ type Otherwise = string | Advice | typeof STOP_SHARING;
 
 /** Throws FORBIDDEN unless the user is the file's publisher or manages the group. */
 export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: Otherwise): void {
-  if (looksAfter(file, user)) return;
+  if (isPublisherOrManager(file, user)) return;
   const { group, name, publisher } = file;
   const message = `Only the publisher of "${name}" and the owner and admins of ${group.id} can ${todo}`;
   if (otherwise === STOP_SHARING)

@@ -2,7 +2,7 @@
 
 import type { Directory, Separator } from '../model/directories.ts';
 import type { State } from '../model/state.ts';
-import { grouped, mapped } from '../storage/sequences.ts';
+import { mergeByKey, mapped } from '../storage/sequences.ts';
 
 /** The source of a tree walk. `B` represents a directory, and `T` an item. */
 export interface Walk<B, T> {
@@ -54,7 +54,7 @@ export function* flatBranches(state: State, parent: Directory, from: string): Ge
 export function allFlatBranches(state: State, parents: readonly Directory[], from: string) {
   const children = parents.map((parent) => state.directories.childrenOf(parent, '\u2215', from));
   return mapped(
-    grouped(children, ({ name }) => `${name}\u2215`),
+    mergeByKey(children, ({ name }) => `${name}\u2215`),
     (named): readonly [string, Directory[]] => [named[0]!.name, named],
   );
 }

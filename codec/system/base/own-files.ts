@@ -6,7 +6,7 @@ import sea, { getRawAsset, isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
 
 /** Whether this program is the single executable. */
-export const IS_SINGLE = isSea();
+export const IS_SINGLE_EXECUTABLE = isSea();
 
 /**
  * Reads a file that the build put beside the programs.
@@ -14,7 +14,7 @@ export const IS_SINGLE = isSea();
  * @param path its path in an npm installation.
  */
 export function readOwnFile(asset: string, path: string | URL): Buffer {
-  return IS_SINGLE ? Buffer.from(getRawAsset(asset)) : readFileSync(path);
+  return IS_SINGLE_EXECUTABLE ? Buffer.from(getRawAsset(asset)) : readFileSync(path);
 }
 
 /**
@@ -24,7 +24,7 @@ export function readOwnFile(asset: string, path: string | URL): Buffer {
  * @param directory their directory in an npm installation.
  */
 export function ownFileReaders(assets: string, directory: string | URL): Map<string, () => Buffer> {
-  if (IS_SINGLE) {
+  if (IS_SINGLE_EXECUTABLE) {
     // Not a named import: Node has it only since 24.8.
     const keys = sea.getAssetKeys().filter((key) => key.startsWith(assets));
     return new Map(keys.map((key) => [key.slice(assets.length), () => Buffer.from(getRawAsset(key))]));
@@ -41,6 +41,6 @@ export function ownFileReaders(assets: string, directory: string | URL): Map<str
  * @param word its name in the single executable.
  * @param path its script in an npm installation.
  */
-export function ownProgram(word: string, path: () => string): string {
-  return IS_SINGLE ? word : path();
+export function ownProgramArgument(word: string, path: () => string): string {
+  return IS_SINGLE_EXECUTABLE ? word : path();
 }

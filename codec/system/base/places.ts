@@ -80,18 +80,18 @@ export function ownServerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'server');
 }
 
-export function ownTrackerInfo(dataDir: string): string {
+export function ownTrackerInfoPath(dataDir: string): string {
   return `${dataDir}.txt`;
 }
 
 /** The default tracker info file of this user's daemons. A tracker that is started here without arguments writes it. */
-export function knownTrackers(env: NodeJS.ProcessEnv): string {
+export function defaultTrackerInfoPath(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'trackers.txt');
 }
 
 /** A peer daemon's control socket: MT_SOCKET, else in $XDG_RUNTIME_DIR/mini-torrent/, else in the default data directory. */
 export function defaultSocket(env: NodeJS.ProcessEnv): string {
-  return env.MT_SOCKET || (runtimeSocket(env) ?? lastingSocket(env));
+  return env.MT_SOCKET || (runtimeSocket(env) ?? dataDirSocket(env));
 }
 
 /** The user's runtime directory, which the system removes at their last logout; null: there is none. */
@@ -109,7 +109,7 @@ export function runtimeSocket(env: NodeJS.ProcessEnv): string | null {
  * Returns the default control socket on a system without a runtime directory. A daemon at `runtimeSocket` with the
  * default data directory listens here as well.
  */
-export function lastingSocket(env: NodeJS.ProcessEnv): string {
+export function dataDirSocket(env: NodeJS.ProcessEnv): string {
   return join(defaultPeerDir(env), 'peerd.sock');
 }
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { orNull } from '../../or-null.ts';
-import { withoutMark } from '../../text/typed-text.ts';
+import { stripBom } from '../../text/typed-text.ts';
 import { warnOnStderr } from '../../text/warning.ts';
 import { SYSTEM } from './kind.ts';
 import { homeDir } from './places.ts';
@@ -33,7 +33,7 @@ export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder =
 
 /** Expands the home directory and a file: URL, and drops what copying adds: quotation marks around a full path, a line end. */
 export function expandPath(typed: string, env: NodeJS.ProcessEnv): string {
-  const text = withoutMark(typed).replace(/\r\n?$/, '');
+  const text = stripBom(typed).replace(/\r\n?$/, '');
   const inner = /^\s*(["'])(.+)\1\s*$/.exec(text)?.[2];
   const path = inner !== undefined && (isAbsolute(inner) || HOME.test(inner)) ? inner : text;
   if (path.startsWith('file:///')) return pathOfUrl(path);

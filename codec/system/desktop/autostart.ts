@@ -8,7 +8,7 @@ import { isMtError, MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
 import { isOutOfSpace } from '../base/errno.ts';
 import { SYSTEM } from '../base/kind.ts';
-import { IS_SINGLE } from '../base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
 import { configDir, homeDir, stateDir } from '../base/places.ts';
 import { systemProgram } from '../base/tools.ts';
 import { replaceFileSync } from '../files/durable.ts';
@@ -57,10 +57,10 @@ const systemd: Registry = {
   // sessions lack.
   add(entry, env) {
     replaceFile(this.place(entry.name, env), systemdUnit(entry));
-    const link = unitSymlink(entry.name, env);
-    mkdirSync(dirname(link), { recursive: true });
-    rmSync(link, { force: true });
-    symlinkSync(this.place(entry.name, env), link);
+    const symlink = unitSymlink(entry.name, env);
+    mkdirSync(dirname(symlink), { recursive: true });
+    rmSync(symlink, { force: true });
+    symlinkSync(this.place(entry.name, env), symlink);
     runTool('systemctl', ['--user', 'daemon-reload'], env);
   },
   repoint(name, program, env) {
@@ -120,7 +120,7 @@ export function hasAutostart(name: string, env: Env): boolean {
   return REGISTRY.has(name, env);
 }
 
-export function autostartPlace(name: string, env: Env): string {
+export function autostartLocation(name: string, env: Env): string {
   return REGISTRY.place(name, env);
 }
 
@@ -145,7 +145,7 @@ export function installAutostart(
   const carried = CARRIED_VARIABLES.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
   const log = join(stateDir(env), `${wanted.name}.log`);
   const place = REGISTRY.place(wanted.name, env);
-  explaining(`${place} cannot be written`, () => {
+  withAutostartErrors(`${place} cannot be written`, () => {
     REGISTRY.add({ ...wanted, program: thisProgram(), env: Object.fromEntries(carried), log }, env);
   });
   // sd_booted(3)
@@ -160,14 +160,14 @@ export function installAutostart(
  */
 export function repointAutostart(name: string, program: readonly string[], env: Env): boolean {
   if (!REGISTRY.has(name, env)) return false;
-  explaining(`${REGISTRY.place(name, env)} cannot be changed`, () => REGISTRY.repoint(name, program, env));
+  withAutostartErrors(`${REGISTRY.place(name, env)} cannot be changed`, () => REGISTRY.repoint(name, program, env));
   return true;
 }
 
 /** Removes an autostart entry. @returns whether it existed. @throws MtError PERMISSION */
 export function removeAutostart(name: string, env: Env): boolean {
   if (!REGISTRY.has(name, env)) return false;
-  explaining(`${REGISTRY.place(name, env)} cannot be removed`, () => REGISTRY.remove(name, env));
+  withAutostartErrors(`${REGISTRY.place(name, env)} cannot be removed`, () => REGISTRY.remove(name, env));
   return true;
 }
 
@@ -179,7 +179,7 @@ export function thisProgram(): string[] {
   // Homebrew removes the directory of a version at the next upgrade, and keeps a symlink to the current one.
   const linked = process.execPath.replace(/\/Cellar\/(node[^/]*)\/[^/]+\//, '/opt/$1/');
   const executable = existsSync(linked) ? linked : process.execPath;
-  return IS_SINGLE ? [executable] : [executable, realpathSync(process.argv[1]!)];
+  return IS_SINGLE_EXECUTABLE ? [executable] : [executable, realpathSync(process.argv[1]!)];
 }
 
 /**
@@ -245,7 +245,7 @@ function replaceFile(path: string, text: string): void {
   replaceFileSync(path, text, { mode: 0o644 });
 }
 
-function explaining(what: string, work: () => void): void {
+function withAutostartErrors(what: string, work: () => void): void {
   try {
     work();
   } catch (cause) {

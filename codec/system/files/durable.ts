@@ -11,11 +11,11 @@ import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
 
 /** The flags that open a file for fsync. Windows flushes only files that are open for writing. */
-export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
+export const FSYNC_OPEN_FLAGS = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
 /** Whether a directory can be flushed. NTFS keeps a journal of its names. */
 export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';
 /** SQLite's pragma for durable syncs. On macOS, a plain fsync leaves data in the drive's cache. */
-export const FULL_SYNC = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
+export const FULL_FSYNC_PRAGMA = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
 
 const FLUSH_CALLS = ['fsync', 'fdatasync', 'syncfs'];
 /** The errors of a flush that was never attempted: the file system does not support it, or the file was closed. */
@@ -39,7 +39,7 @@ export function isFailedFlush(error: unknown): boolean {
 }
 
 export function syncFileSync(path: string): void {
-  using file = openDescriptor(path, FOR_SYNC);
+  using file = openDescriptor(path, FSYNC_OPEN_FLAGS);
   fsyncSync(file.fd);
 }
 

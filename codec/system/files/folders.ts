@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { systemProgram } from '../base/tools.ts';
-import { CAN_HOLD } from './open-files.ts';
+import { HAS_PROC_FD } from './open-files.ts';
 
 /** Windows and macOS watch a whole tree with one handle. A handle for each directory would block renames on Windows. */
 export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
@@ -20,7 +20,7 @@ export const WATCH_LIMIT_ADVICE = 'Raise the limit with: sysctl fs.inotify.max_u
 
 /** The absolute paths of all mount points, bind mounts included. Empty where only device numbers reveal them. */
 export function mountPoints(): Set<string> {
-  if (!CAN_HOLD) return new Set();
+  if (!HAS_PROC_FD) return new Set();
   // proc(5): the fifth field, with space, tab, newline and backslash as octal escapes.
   const unescaped = (field: string): string =>
     field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
@@ -46,20 +46,20 @@ export interface OpenFiles {
  * any name and mount. Returns null on a system without /proc.
  */
 export function openFiles(): OpenFiles | null {
-  if (!CAN_HOLD) return null;
-  const byInode = new Map<string, (OpenFile & { link: string })[]>();
-  for (const link of otherHandles()) {
+  if (!HAS_PROC_FD) return null;
+  const byInode = new Map<string, (OpenFile & { fdPath: string })[]>();
+  for (const fdPath of otherProcessFdPaths()) {
     // proc_pid_fdinfo(5). Unlike stat, it queries no file system, which might hang or be served by this very process.
     // `ino` needs Linux 5.14.
-    const info = orNull(() => readFileSync(link.replace('/fd/', '/fdinfo/'), 'latin1')) ?? '';
-    const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
+    const info = orNull(() => readFileSync(fdPath.replace('/fd/', '/fdinfo/'), 'latin1')) ?? '';
+    const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(fdPath, { bigint: true }).ino));
     const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
-    const handle = { link, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
+    const handle = { fdPath, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
     if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
   }
   const find: OpenFiles['find'] = ({ dev, ino }) => {
-    const isOnDevice = ({ link }: { link: string }): boolean =>
-      orNull(() => statSync(link, { bigint: true }).dev) === dev;
+    const isOnDevice = ({ fdPath }: { fdPath: string }): boolean =>
+      orNull(() => statSync(fdPath, { bigint: true }).dev) === dev;
     const handles = (byInode.get(String(ino)) ?? []).filter(isOnDevice);
     if (handles.length === 0) return null;
     return {
@@ -74,7 +74,7 @@ export function openFiles(): OpenFiles | null {
 }
 
 /** Returns the /proc symlinks of other processes' descriptors, as far as this user may see them. */
-export function otherHandles(): string[] {
+export function otherProcessFdPaths(): string[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
   return pids.flatMap((pid) =>
     (orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`),

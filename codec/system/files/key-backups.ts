@@ -13,7 +13,7 @@ const SQLITE_MAGIC = 'SQLite format 3\0';
 const ID_OFFSET = 68;
 export const KEY_BACKUP_HEAD_SIZE = ID_OFFSET + 4;
 /** The metadata directory at the root of every synced or kept folder. A watched folder has none. */
-const FOLDER_MARK = '.mt-kept';
+const METADATA_DIR = '.mt-kept';
 
 /**
  * Reports whether a file is a backup with the cluster key.
@@ -29,7 +29,7 @@ export function isKeyBackup(head: Uint8Array): boolean {
  * Returns the paths of the server's secrets, for a folder that contains the state directory. The paths have no
  * symlinks, and need not exist.
  */
-export function serverSecrets(env: NodeJS.ProcessEnv): string[] {
+export function serverSecretPaths(env: NodeJS.ProcessEnv): string[] {
   const state = orNull(() => realpathSync.native(stateDir(env))) ?? stateDir(env);
   return ['cluster.key', 'own-tracker', 'gateway', 'server', 'store'].map((name) => join(state, name));
 }
@@ -49,11 +49,11 @@ export function requireOutsideFolders(
   let existing = directory;
   while (!existsSync(existing) && existing !== dirname(existing)) existing = dirname(existing);
   for (let path = realpathSync.native(existing); ; path = dirname(path)) {
-    if (roots.includes(path) || existsSync(join(path, FOLDER_MARK))) {
+    if (roots.includes(path) || existsSync(join(path, METADATA_DIR))) {
       throw new MtError(
         'INVALID_ARGUMENT',
         `${what} must not be written into ${path}, which is a synced or watched folder`,
-        `Choose a directory outside it, best on another disk.${roots.includes(path) ? '' : ` If it is no longer synced, delete its ${FOLDER_MARK}.`}`,
+        `Choose a directory outside it, best on another disk.${roots.includes(path) ? '' : ` If it is no longer synced, delete its ${METADATA_DIR}.`}`,
       );
     }
     if (path === dirname(path)) return;

@@ -9,26 +9,26 @@ const OPEN_FILES = '/proc/self/fd';
 export const O_PATH = 0o10000000;
 
 /** Whether names can be reached through an open directory. If not, its path must be one that others cannot change. */
-export const CAN_HOLD = SYSTEM === 'linux' && existsSync(OPEN_FILES);
+export const HAS_PROC_FD = SYSTEM === 'linux' && existsSync(OPEN_FILES);
 /** Whether an open file can be unlinked. Windows may keep the name until the file is closed. */
 export const CAN_UNLINK_OPEN = SYSTEM !== 'windows';
 /** The flags that open a directory as a handle. */
-export const AS_PLACE = constants.O_DIRECTORY | (CAN_HOLD ? O_PATH : constants.O_RDONLY);
+export const DIRECTORY_HANDLE_FLAGS = constants.O_DIRECTORY | (HAS_PROC_FD ? O_PATH : constants.O_RDONLY);
 
 /**
  * Returns the path prefix through which node:fs reaches an open directory; without handle support, its ordinary path.
  */
-export function rootOf(fd: number, path: string): string {
-  return CAN_HOLD ? `${OPEN_FILES}/${fd}` : path;
+export function pathThroughFd(fd: number, path: string): string {
+  return HAS_PROC_FD ? `${OPEN_FILES}/${fd}` : path;
 }
 
-/** Returns the current symlink-free path of an open directory. Requires CAN_HOLD. */
-export async function pathOf(fd: number): Promise<string> {
-  return await readlink(rootOf(fd, ''));
+/** Returns the current symlink-free path of an open directory. Requires HAS_PROC_FD. */
+export async function currentPathOfFd(fd: number): Promise<string> {
+  return await readlink(pathThroughFd(fd, ''));
 }
 
 /** Reopens a descriptor with its own flags. @throws NodeJS.ErrnoException where that is not possible. */
-export function openAgain(fd: number, flags: number): number {
-  if (!CAN_HOLD) throw Object.assign(new Error('this system cannot'), { code: 'ENOTSUP' });
+export function reopenFd(fd: number, flags: number): number {
+  if (!HAS_PROC_FD) throw Object.assign(new Error('this system cannot'), { code: 'ENOTSUP' });
   return openSync(`${OPEN_FILES}/${fd}`, flags);
 }

@@ -2,21 +2,21 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { shellWord } from '../base/shell-word.ts';
 import { HAS_MODES } from '../base/users.ts';
-import { closeOnWindows, closingCommand, isOpenOnWindows } from './windows-rights.ts';
+import { restrictAcl, restrictAclCommand, hasPublicAcl } from './windows-rights.ts';
 
 const OTHERS = 0o077;
 
 /** Creates the directory if needed, and makes it private. @throws the system's error. */
 export function makePrivateDirectory(path: string): void {
   const made = mkdirSync(path, { recursive: true, mode: 0o700 });
-  if (HAS_MODES) closeMode(path);
-  else if (made !== undefined) closeOnWindows(path, true);
+  if (HAS_MODES) restrictMode(path);
+  else if (made !== undefined) restrictAcl(path, true);
 }
 
 /** Makes a newly created file private. */
 export function makePrivateFile(path: string): void {
-  if (HAS_MODES) closeMode(path);
-  else closeOnWindows(path, false);
+  if (HAS_MODES) restrictMode(path);
+  else restrictAcl(path, false);
 }
 
 /** Whether its mode gives other users access. On Windows there is no mode, and a file inherits its directory's ACL. */
@@ -28,16 +28,16 @@ export function isOpenToOthers(path: string): boolean {
 export function isKeyOpenToOthers(path: string): boolean {
   if (HAS_MODES) return isOpenToOthers(path);
   statSync(path);
-  return isOpenOnWindows(path);
+  return hasPublicAcl(path);
 }
 
 /** Returns the shell command that makes a file or directory private. */
-export function howToClose(path: string): string {
+export function makePrivateCommand(path: string): string {
   const isDirectory = statSync(path).isDirectory();
-  return HAS_MODES ? `chmod ${isDirectory ? 700 : 600} ${shellWord(path)}` : closingCommand(path, isDirectory);
+  return HAS_MODES ? `chmod ${isDirectory ? 700 : 600} ${shellWord(path)}` : restrictAclCommand(path, isDirectory);
 }
 
-function closeMode(path: string): void {
+function restrictMode(path: string): void {
   const { mode } = statSync(path);
   if ((mode & OTHERS) !== 0) chmodSync(path, mode & 0o700);
 }

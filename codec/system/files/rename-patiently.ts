@@ -9,7 +9,7 @@ const PAUSE_MS = 250;
 const ATTEMPTS_MAX = 120;
 
 /** Renames a file, retrying on Windows while it is held open. Blocks the thread. @throws the system's error. */
-export function renamePatiently(from: string, to: string, { system = SYSTEM, rename = renameSync } = {}): void {
+export function renameWithRetry(from: string, to: string, { system = SYSTEM, rename = renameSync } = {}): void {
   for (let attempt = 1; ; attempt++) {
     try {
       return rename(from, to);

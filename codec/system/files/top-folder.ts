@@ -10,10 +10,10 @@ import { orNull } from '../../or-null.ts';
 import { replaceFileSync, syncDirectorySync } from './durable.ts';
 import { hideDirectory } from './folders.ts';
 
-const MARKS = '.mt-kept';
+const METADATA_DIR = '.mt-kept';
 /** No group's id begins with a dot, so neither name can be that of an archive. */
-export const TOP_MARKER = `${MARKS}/.top-folder`;
-export const STORED_TAG = `${MARKS}/.stored-group`;
+export const TOP_MARKER = `${METADATA_DIR}/.top-folder`;
+export const STORED_TAG = `${METADATA_DIR}/.stored-group`;
 
 /**
  * The tag of a stored directory. `created_at` is null after a restore: the directory then belongs to whichever group
@@ -28,7 +28,7 @@ export function hasTopMarker(directory: string): boolean {
 
 /** Writes a top folder's marker. @throws NodeJS.ErrnoException */
 export function markTopFolder(directory: string): void {
-  writeMark(directory, TOP_MARKER, '');
+  writeMetadataFile(directory, TOP_MARKER, '');
 }
 
 /**
@@ -36,12 +36,12 @@ export function markTopFolder(directory: string): void {
  * @throws NodeJS.ErrnoException
  */
 export function tagStoredDirectory(directory: string, { group_id, created_at }: StoredTag): void {
-  writeMark(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
+  writeMetadataFile(directory, STORED_TAG, `${JSON.stringify({ group_id, created_at })}\n`);
 }
 
 export function untagStoredDirectory(directory: string): void {
   orNull(() => rmSync(join(directory, STORED_TAG)));
-  orNull(() => rmdirSync(join(directory, MARKS)));
+  orNull(() => rmdirSync(join(directory, METADATA_DIR)));
 }
 
 export function storedTagOf(directory: string): StoredTag | null {
@@ -54,7 +54,7 @@ export function storedTagOf(directory: string): StoredTag | null {
  * @param roots the folders that the daemon has reported, without symlinks.
  * @throws MtError INVALID_ARGUMENT
  */
-export function requireTopPlace(directory: string, roots: readonly string[], home: string): void {
+export function requireTopFolderLocation(directory: string, roots: readonly string[], home: string): void {
   const real = resolved(directory);
   if (real === dirname(real) || `${resolved(home)}${sep}`.startsWith(`${real}${sep}`)) {
     const what = real === resolved(home) ? 'is the home directory' : 'contains the home directory';
@@ -62,18 +62,18 @@ export function requireTopPlace(directory: string, roots: readonly string[], hom
   }
   for (let path = real; path !== dirname(path); path = dirname(path)) {
     const isNamed = roots.includes(path);
-    if (!isNamed && !hasFolderMarks(path)) continue;
+    if (!isNamed && !hasFolderMetadata(path)) continue;
     throw new MtError(
       'INVALID_ARGUMENT',
       `${real} is ${path === real ? '' : `inside ${path}, which is `}a synced, kept or watched folder`,
-      `Name a directory outside it.${isNamed ? '' : ` If it is no longer synced, delete its ${MARKS}.`}`,
+      `Name a directory outside it.${isNamed ? '' : ` If it is no longer synced, delete its ${METADATA_DIR}.`}`,
     );
   }
 }
 
 /** Reports whether the directory is a folder's root, whose `.mt-kept` has a directory named after its group. */
-function hasFolderMarks(directory: string): boolean {
-  return (orNull(() => readdirSync(join(directory, MARKS))) ?? []).some((name) => !name.startsWith('.'));
+function hasFolderMetadata(directory: string): boolean {
+  return (orNull(() => readdirSync(join(directory, METADATA_DIR))) ?? []).some((name) => !name.startsWith('.'));
 }
 
 /** Resolves the symlinks in the part of a path that exists. */
@@ -82,10 +82,10 @@ function resolved(path: string): string {
   return orNull(() => realpathSync.native(path)) ?? join(resolved(dirname(path)), basename(path));
 }
 
-function writeMark(directory: string, name: string, text: string): void {
-  if (!existsSync(join(directory, MARKS))) {
-    mkdirSync(join(directory, MARKS));
-    hideDirectory(join(directory, MARKS));
+function writeMetadataFile(directory: string, name: string, text: string): void {
+  if (!existsSync(join(directory, METADATA_DIR))) {
+    mkdirSync(join(directory, METADATA_DIR));
+    hideDirectory(join(directory, METADATA_DIR));
     syncDirectorySync(directory);
   }
   replaceFileSync(join(directory, name), text, { isDurable: true });

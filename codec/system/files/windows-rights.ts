@@ -15,25 +15,25 @@ const GROUPS_OF_ALL: ReadonlySet<string> = new Set(['WD', 'AU', 'BU', 'IU', 'BG'
  * Restricts access to this user and the system. Inside the user's profile that is already inherited.
  * @throws the error of icacls.
  */
-export function closeOnWindows(path: string, isDirectory: boolean): void {
+export function restrictAcl(path: string, isDirectory: boolean): void {
   const isInProfile = !/^(\.\.|[A-Za-z]:|\\\\)/.test(relative(homedir(), path));
-  if (!isInProfile) icacls(closingWords(path, isDirectory));
+  if (!isInProfile) icacls(restrictAclArgs(path, isDirectory));
 }
 
 /** Returns the icacls command that makes a path private, for error messages. */
-export function closingCommand(path: string, isDirectory: boolean): string {
-  return `icacls ${closingWords(path, isDirectory)
+export function restrictAclCommand(path: string, isDirectory: boolean): string {
+  return `icacls ${restrictAclArgs(path, isDirectory)
     .map((word) => `"${word}"`)
     .join(' ')}`;
 }
 
 /** Whether the ACL grants access to a group that contains all users. Also false if it cannot be read. */
-export function isOpenOnWindows(path: string): boolean {
+export function hasPublicAcl(path: string): boolean {
   const directory = mkdtempSync(join(tmpdir(), 'mt-rights-'));
   const list = join(directory, 'list');
   try {
     icacls([path, '/save', list]);
-    return isForAll(readFileSync(list, 'utf16le'));
+    return sddlAllowsEveryone(readFileSync(list, 'utf16le'));
   } catch {
     return false;
   } finally {
@@ -46,13 +46,13 @@ export function isOpenOnWindows(path: string): boolean {
  * Reports whether an ACL grants access to a group of all users.
  * @param rights in SDDL, such as `D:AI(A;ID;FA;;;SY)(A;ID;0x1200a9;;;BU)`, with each entry in parentheses.
  */
-export function isForAll(rights: string): boolean {
+export function sddlAllowsEveryone(rights: string): boolean {
   const allowed = rights.matchAll(/\(A;([^;)]*);[^;)]*;[^;)]*;[^;)]*;([^;)]+)\)/g);
   // IO (inherit only) applies to the directory's children, not to itself.
   return [...allowed].some(([, flags, who]) => !flags!.includes('IO') && GROUPS_OF_ALL.has(who!));
 }
 
-function closingWords(path: string, isDirectory: boolean): string[] {
+function restrictAclArgs(path: string, isDirectory: boolean): string[] {
   const rights = isDirectory ? '(OI)(CI)F' : 'F';
   return [
     path,

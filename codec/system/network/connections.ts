@@ -12,10 +12,10 @@ import { ownUid } from '../base/users.ts';
 export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePort' | 'localPort'>): boolean {
   if (SYSTEM !== 'linux') return true;
   try {
-    const makersIn = (table: string) => makersOf(readFileSync(`/proc/net/${table}`, 'utf8'), remotePort!, localPort!);
-    const uids = makersIn('tcp');
+    const ownersIn = (table: string) => socketOwnersOf(readFileSync(`/proc/net/${table}`, 'utf8'), remotePort!, localPort!);
+    const uids = ownersIn('tcp');
     // Java connects to an IPv4 address with an IPv6 socket.
-    if (existsSync('/proc/net/tcp6')) uids.push(...makersIn('tcp6'));
+    if (existsSync('/proc/net/tcp6')) uids.push(...ownersIn('tcp6'));
     return uids.length > 0 && uids.every((uid) => uid === ownUid());
   } catch {
     return false; // a container without /proc
@@ -34,7 +34,7 @@ export async function isOwnConnection(socket: Pick<Socket, 'remotePort' | 'local
  * Returns the uids of the sockets between two ports, from /proc/net/tcp. Columns: number, local and remote address,
  * state, queues, timer, retransmits, uid. Ports are in hex.
  */
-function makersOf(table: string, from: number, to: number): number[] {
+function socketOwnersOf(table: string, from: number, to: number): number[] {
   const isAt = (address: string | undefined, port: number) =>
     Number.parseInt(address?.split(':')[1] ?? '', 16) === port;
   const rows = table.split('\n').map((line) => line.trim().split(/\s+/));

@@ -13,7 +13,7 @@ const TO_ROUTER = 2;
 /** The gateway's IPv4 address; null if there is none or it is unknown. */
 export async function defaultGateway(): Promise<string | null> {
   try {
-    if (SYSTEM === 'linux') return inRoutes(readFileSync('/proc/net/route', 'utf8'));
+    if (SYSTEM === 'linux') return parseDefaultGateway(readFileSync('/proc/net/route', 'utf8'));
     if (SYSTEM === 'macos') {
       const { stdout } = await run('/sbin/route', ['-n', 'get', 'default']);
       return /gateway: ([\d.]+)$/m.exec(stdout)?.[1] ?? null;
@@ -29,7 +29,7 @@ export async function defaultGateway(): Promise<string | null> {
  * Finds the default gateway in /proc/net/route. Columns: interface, destination, gateway, flags, two counts, metric,
  * mask. Addresses are in hex, in host byte order.
  */
-export function inRoutes(table: string): string | null {
+export function parseDefaultGateway(table: string): string | null {
   const routers = table.split('\n').flatMap((line) => {
     const [, destination, gateway, flags, , , metric, mask] = line.trim().split(/\s+/);
     const isDefault =

@@ -3,14 +3,14 @@
 import { BlockList, isIP } from 'node:net';
 import { SYSTEM } from '../base/kind.ts';
 
-export const ASKS_FOR_LOCAL_NETWORK = SYSTEM === 'macos';
+export const NEEDS_LOCAL_NETWORK_PERMISSION = SYSTEM === 'macos';
 
 /**
  * Reports whether a dial may have failed for lack of that permission. A denial looks like a missing route, as does a
  * computer that is off, so this cannot be certain.
  */
-export function mayBeRefusedLocally({ code, address = '' }: { code?: string | undefined; address?: string }): boolean {
-  if (!ASKS_FOR_LOCAL_NETWORK || code !== 'EHOSTUNREACH' || isIP(address) === 0) return false;
+export function mayLackLocalNetworkPermission({ code, address = '' }: { code?: string | undefined; address?: string }): boolean {
+  if (!NEEDS_LOCAL_NETWORK_PERMISSION || code !== 'EHOSTUNREACH' || isIP(address) === 0) return false;
   const local = new BlockList();
   local.addSubnet('10.0.0.0', 8);
   local.addSubnet('172.16.0.0', 12);

@@ -8,8 +8,8 @@ import { orNull } from '../../or-null.ts';
 import { ownServerDir, ownTrackerDir } from '../base/places.ts';
 
 const lastStartSchema = v.object({ gateway_dir: v.string() });
-const ROOM_SHARE = 1 / 10;
-const ROOM_BYTES_MAX = 5 * 2 ** 30;
+const RESERVE_SHARE = 1 / 10;
+const RESERVE_BYTES_MAX = 5 * 2 ** 30;
 
 /** Whether `mt server`, or `mt trackerd` without arguments, has run here. */
 export function hasOwnTracker(env: NodeJS.ProcessEnv): boolean {
@@ -17,12 +17,12 @@ export function hasOwnTracker(env: NodeJS.ProcessEnv): boolean {
 }
 
 /** The bytes that a folder at this path leaves free for the tracker and for uploads; 0 unless `mt server` stores those on its disk. */
-export function serverRoomAt(path: string, capacityBytes: number, env: NodeJS.ProcessEnv): number {
+export function serverReserveAt(path: string, capacityBytes: number, env: NodeJS.ProcessEnv): number {
   const lastStart = join(ownServerDir(env), 'last-start.json');
   if (!existsSync(lastStart)) return 0;
   const gatewayDir = orNull(() => v.parse(lastStartSchema, JSON.parse(readFileSync(lastStart, 'utf8'))).gateway_dir);
   const isShared = [ownTrackerDir(env), gatewayDir].some(
     (dir) => dir && orNull(() => statSync(dir).dev === statSync(path).dev),
   );
-  return isShared ? Math.floor(Math.min(ROOM_BYTES_MAX, capacityBytes * ROOM_SHARE)) : 0;
+  return isShared ? Math.floor(Math.min(RESERVE_BYTES_MAX, capacityBytes * RESERVE_SHARE)) : 0;
 }

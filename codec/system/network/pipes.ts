@@ -30,8 +30,8 @@ export function generatePipe(socket: string): Pipe {
 }
 
 /** Writes the pipe's name and key for `mt`. @throws the system's error. */
-export function notePipe(socket: string, pipe: Pipe): void {
-  const path = noteOf(socket);
+export function writePipeFile(socket: string, pipe: Pipe): void {
+  const path = pipeFileOf(socket);
   makePrivateDirectory(dirname(path));
   replaceFileSync(path, JSON.stringify(pipe));
 }
@@ -40,8 +40,8 @@ export function notePipe(socket: string, pipe: Pipe): void {
  * Reads the pipe's name and key.
  * @throws NodeJS.ErrnoException: ENOENT if no daemon has written the file, EINVAL if it has other content.
  */
-export function readPipe(socket: string): Pipe {
-  const text = readFileSync(noteOf(socket), 'utf8');
+export function readPipeFile(socket: string): Pipe {
+  const text = readFileSync(pipeFileOf(socket), 'utf8');
   try {
     return v.parse(pipeSchema, JSON.parse(text));
   } catch {
@@ -54,16 +54,16 @@ export function isPipeInUse(pipe: Pipe): boolean {
   return pipe.pid !== process.pid && isRunning(pipe.pid, '');
 }
 
-export function forgetPipe(socket: string): void {
-  rmSync(noteOf(socket), { force: true });
+export function removePipeFile(socket: string): void {
+  rmSync(pipeFileOf(socket), { force: true });
 }
 
 /** Returns the HMAC of a challenge, which proves knowledge of the pipe's key. */
-export function proofOf({ key }: Pipe, challenge: string): string {
+export function pipeProofOf({ key }: Pipe, challenge: string): string {
   return createHmac('sha256', key).update(challenge).digest('hex');
 }
 
-function noteOf(socket: string): string {
+function pipeFileOf(socket: string): string {
   if (!PIPE.test(socket)) return socket;
   return join(stateDir(process.env), 'pipes', `${hash('sha256', socket.toLowerCase()).slice(0, 16)}.json`);
 }

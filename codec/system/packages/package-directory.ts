@@ -25,7 +25,7 @@ export interface PackageCheck {
 }
 
 /** Throws the first fault of a package directory that a user has just named. @throws MtError INVALID_ARGUMENT */
-export async function requireIntact(directory: PackageDirectory): Promise<void> {
+export async function requireIntactPackages(directory: PackageDirectory): Promise<void> {
   const { problem } = await directory.check();
   if (problem) throw problem;
 }

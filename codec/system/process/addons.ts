@@ -10,9 +10,9 @@ import type * as Koffi from 'koffi';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { explainOldSystem } from '../base/libraries.ts';
-import { IS_SINGLE } from '../base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
 import { stateDir } from '../base/places.ts';
-import { CAN_HOLD, rootOf } from '../files/open-files.ts';
+import { HAS_PROC_FD, pathThroughFd } from '../files/open-files.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 
 /** The addons in the single executable, each as the asset `NAME.node`. */
@@ -30,7 +30,7 @@ export function ffiAddonOf(system: 'linux' | 'windows', processor: string): { pa
 
 /** Loads Koffi, the library for native calls. @throws if it is not installed, as on macOS. */
 export function loadFfi(): typeof Koffi {
-  if (IS_SINGLE) return loadEmbedded('koffi') as typeof Koffi;
+  if (IS_SINGLE_EXECUTABLE) return loadEmbeddedAddon('koffi') as typeof Koffi;
   const require = createRequire(join(import.meta.dirname, '/'));
   // The script of a Linux package chooses between its addons for glibc and musl.
   if (SYSTEM !== 'windows') return require(ffiAddonOf('linux', process.arch).package);
@@ -39,7 +39,7 @@ export function loadFfi(): typeof Koffi {
 }
 
 /** Loads an addon of the single executable. @throws the system's last error, if code cannot be loaded from any of the directories. */
-export function loadEmbedded(name: Embedded): unknown {
+export function loadEmbeddedAddon(name: Embedded): unknown {
   const code = Buffer.from(getRawAsset(`${name}.node`));
   if (SYSTEM === 'windows') return openAddon(storeAddon(name, code));
   let refusal: unknown;
@@ -61,11 +61,11 @@ function loadUnnamed(name: Embedded, code: Buffer, folder: string): unknown {
   const fd = openSync(path, 'wx', 0o600);
   try {
     writeFileSync(fd, code);
-    if (!CAN_HOLD) return openAddon(path);
+    if (!HAS_PROC_FD) return openAddon(path);
     rmSync(path);
     // dlopen returns the library that it has loaded under the same path before, and descriptors are reused. So each addon has its own
     // number of leading slashes.
-    return openAddon('/'.repeat(EMBEDDED.indexOf(name)) + rootOf(fd, path));
+    return openAddon('/'.repeat(EMBEDDED.indexOf(name)) + pathThroughFd(fd, path));
   } finally {
     closeSync(fd);
     rmSync(path, { force: true });

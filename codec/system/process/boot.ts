@@ -21,7 +21,7 @@ export function bootId(): Buffer {
 function readBootId(): Buffer {
   try {
     const id = Buffer.from(
-      ask()
+      querySystemBootId()
         .toLowerCase()
         .replaceAll(/[^0-9a-f]/g, ''),
       'hex',
@@ -36,7 +36,7 @@ function readBootId(): Buffer {
 }
 
 /** The system's boot id; '' on Windows, which has none. */
-function ask(): string {
+function querySystemBootId(): string {
   if (SYSTEM === 'linux') return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
   if (SYSTEM === 'windows') return '';
   return execFileSync(systemProgram('sysctl'), ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8', stdio: 'pipe' });

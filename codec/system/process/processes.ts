@@ -52,7 +52,7 @@ export function isForeground(): boolean {
 }
 
 /** Lowers the calling worker thread's priority below the main thread's. On Linux, niceness is per thread. */
-export function yieldToMain(): void {
+export function lowerThreadPriority(): void {
   if (SYSTEM !== 'linux') return;
   try {
     const thread = Number(basename(readlinkSync('/proc/thread-self')));

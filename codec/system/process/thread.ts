@@ -2,7 +2,7 @@
 // single executable.
 import { extname } from 'node:path';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
-import { IS_SINGLE, readOwnFile } from '../base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE, readOwnFile } from '../base/own-files.ts';
 
 /**
  * Starts a worker thread.
@@ -11,7 +11,7 @@ import { IS_SINGLE, readOwnFile } from '../base/own-files.ts';
  */
 export function startThread(name: string, beside: string, options: WorkerOptions): Worker {
   const url = workerUrl(name, beside);
-  return IS_SINGLE
+  return IS_SINGLE_EXECUTABLE
     ? new Worker(`${readOwnFile(`${name}.cjs`, url)}\n//# sourceURL=${name}.cjs`, { ...options, eval: true })
     : new Worker(url, options);
 }

@@ -4,8 +4,8 @@
 import { constants, lstatSync, readlinkSync, statSync } from 'node:fs';
 import { constants as osConstants } from 'node:os';
 import { orNull } from '../../or-null.ts';
-import { otherHandles } from '../files/folders.ts';
-import { CAN_HOLD } from '../files/open-files.ts';
+import { otherProcessFdPaths } from '../files/folders.ts';
+import { HAS_PROC_FD } from '../files/open-files.ts';
 import { loadLibc } from './libc.ts';
 
 // From Linux's <fcntl.h>.
@@ -23,7 +23,7 @@ let fcntl: ((fd: number, command: number, value: number) => number) | undefined;
  * @returns null if leases are unavailable, as without Koffi or for another user's file.
  */
 export function isLeaseRefused(fd: number): boolean | null {
-  const libc = CAN_HOLD ? loadLibc() : null;
+  const libc = HAS_PROC_FD ? loadLibc() : null;
   if (!libc) return null;
   fcntl ??= libc.func('fcntl', 'int', ['int', 'int', 'long']);
   // A writer that arrives during the lease is announced by a signal. The default, SIGIO, ends the process, and SIGURG is ignored.
@@ -44,19 +44,19 @@ export type WriterSearch = (name: string, file: { readonly dev: bigint; readonly
  * @returns null if this system does not show them.
  */
 export function listWriters(): WriterSearch | null {
-  if (!CAN_HOLD) return null;
-  const lastNameOf = (link: string): string | undefined =>
-    orNull(() => readlinkSync(link))
+  if (!HAS_PROC_FD) return null;
+  const lastNameOf = (fdPath: string): string | undefined =>
+    orNull(() => readlinkSync(fdPath))
       ?.split('/')
       .at(-1);
-  const byName = Map.groupBy(otherHandles(), lastNameOf);
+  const byName = Map.groupBy(otherProcessFdPaths(), lastNameOf);
   return (name, file) => {
-    const isWriter = (link: string): boolean => {
+    const isWriter = (fdPath: string): boolean => {
       // proc_pid_fd(5): the symlink's own mode shows how the file was opened.
-      if ((lstatSync(link).mode & constants.S_IWUSR) === 0) return false;
-      const { dev, ino } = statSync(link, { bigint: true });
+      if ((lstatSync(fdPath).mode & constants.S_IWUSR) === 0) return false;
+      const { dev, ino } = statSync(fdPath, { bigint: true });
       return dev === file.dev && ino === file.ino;
     };
-    return byName.get(name)?.some((link) => orNull(() => isWriter(link))) ?? false;
+    return byName.get(name)?.some((fdPath) => orNull(() => isWriter(fdPath))) ?? false;
   };
 }

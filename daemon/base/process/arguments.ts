@@ -12,7 +12,7 @@ import { type AdmissionLimits, readConnectionLimits } from '../../../codec/servi
 import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { type FlagValues, flagsOf, loadSettings, printConfig, type Settings } from '../../../codec/service/settings.ts';
-import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from '../../../codec/system/base/places.ts';
+import { defaultPeerDir, defaultSocket, defaultTrackerInfoPath, requireSocketPath } from '../../../codec/system/base/places.ts';
 import { joinUnits, parseRate } from '../../../codec/text/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT, PORT_DEFAULT } from '../system/listen-defaults.ts';
 import { type LastStart, readLastStart } from './last-start.ts';
@@ -137,7 +137,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const version = values.version === true;
   const wantsConfig = values['print-config'] === true;
   if (positionals.length > 3) throw usage('Too many arguments');
-  const flags = { ...values, ...placesOf(help || version ? ['127.0.0.1:0', ''] : positionals) };
+  const flags = { ...values, ...parsePositionals(help || version ? ['127.0.0.1:0', ''] : positionals) };
   const storeDirectory = env[STORE_VARIABLE] || null;
   const settings = storeDirectory ? loadForStore(flags, env) : loadWithLastStart(flags, env);
   if (settings.get('tracker-info') === undefined) {
@@ -163,7 +163,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     storeDirectory,
   };
   const config = values.config === undefined ? null : settings.file;
-  const start = { data_dir: args.dataDir, socket: args.socket, config, options: toldOptions(settings) };
+  const start = { data_dir: args.dataDir, socket: args.socket, config, options: explicitOptions(settings) };
   return { ...args, start, config: wantsConfig ? shownConfig(settings, args) : null };
 }
 
@@ -171,7 +171,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
  * Parses the positional arguments: an address in one or two words, then the tracker info file. A single word is
  * classified by its form.
  */
-function placesOf(positionals: readonly string[]): FlagValues {
+function parsePositionals(positionals: readonly string[]): FlagValues {
   const [only] = positionals;
   if (only === undefined) return {};
   if (positionals.length === 1) return parseListen(only) ? { address: only } : { 'tracker-info': only };
@@ -188,7 +188,7 @@ function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<
   if (settings.get('tracker-info') !== undefined) return settings;
   const last = readLastStart(env, { dataDir: settings.get('data-dir'), socket: settings.get('socket') });
   if (last === null) {
-    const known = env.MT_FIRST_TRACKERS || knownTrackers(env);
+    const known = env.MT_FIRST_TRACKERS || defaultTrackerInfoPath(env);
     return existsSync(known) ? loadSettings({ ...request, last: { 'tracker-info': known } }) : settings;
   }
   const config = flags.config ?? last.config ?? undefined;
@@ -213,11 +213,11 @@ function loadForStore(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof
  * Returns the options that come from neither the configuration file nor a default. The data directory and the socket
  * are left out, because they are stored separately.
  */
-function toldOptions(settings: Settings<keyof typeof OPTIONS>): Record<string, string> {
+function explicitOptions(settings: Settings<keyof typeof OPTIONS>): Record<string, string> {
   const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
-  const isTold = (name: (typeof names)[number]) => !['file', 'default'].includes(settings.from(name));
-  const told = names.filter((name) => name !== 'data-dir' && name !== 'socket' && isTold(name));
-  return Object.fromEntries(told.map((name) => [name, settings.get(name)!]));
+  const isExplicit = (name: (typeof names)[number]) => !['file', 'default'].includes(settings.from(name));
+  const explicit = names.filter((name) => name !== 'data-dir' && name !== 'socket' && isExplicit(name));
+  return Object.fromEntries(explicit.map((name) => [name, settings.get(name)!]));
 }
 
 function readAddresses(settings: Settings): { listen: Address | null; announce: Address | null } {

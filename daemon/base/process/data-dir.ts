@@ -6,7 +6,7 @@ import { fingerprintOf, makeDaemonIdentity, type TlsIdentity } from '../../../co
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
+import { lockPrivateDir } from '../../../codec/service/private-dir.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { isOpenToOthers, makePrivateFile } from '../../../codec/system/files/private.ts';
@@ -17,7 +17,7 @@ import { dataFiles } from './paths.ts';
 export interface DataDir {
   readonly files: ReturnType<typeof dataFiles>;
   /** Records this process, for the error that a second daemon shows. */
-  announce(address: Address, socket: string): void;
+  recordProcess(address: Address, socket: string): void;
   release(): void;
 }
 
@@ -30,14 +30,14 @@ export function openDataDir(args: DaemonArguments): DataDir {
   const files = dataFiles(dataDir);
   let release: (() => void) | null;
   try {
-    release = holdPrivateDir(dataDir, files);
+    release = lockPrivateDir(dataDir, files);
   } catch (cause) {
     throw isMtError(cause) ? cause : stateError(`The data directory ${dataDir} cannot be used`, cause);
   }
   if (!release) throw locked(args, files.running);
   return {
     files,
-    announce: (address, socket) =>
+    recordProcess: (address, socket) =>
       writeFileSync(files.running, JSON.stringify({ pid: process.pid, address, socket }), { mode: 0o600 }),
     release,
   };

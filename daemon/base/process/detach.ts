@@ -25,18 +25,18 @@ export async function detach(dataDir: string): Promise<void> {
     stdio: ['ignore', 'pipe', fd],
   });
   const ready = new Promise<string>((resolve) => {
-    let said = '';
+    let output = '';
     child.stdout!.setEncoding('utf8').on('data', (text: string) => {
-      said += text;
-      if (said.includes('\n')) resolve(said);
+      output += text;
+      if (output.includes('\n')) resolve(output);
     });
   });
   const ended = once(child, 'exit').then(([code]): number => code ?? 1);
   const result = await Promise.race([ready, ended]);
   if (typeof result === 'number') {
-    const said = readFileSync(path).subarray(sizeBefore).toString('utf8').slice(-TAIL_CHARS_MAX);
-    if (said === '') throw silentEnd(path);
-    process.stderr.write(said);
+    const output = readFileSync(path).subarray(sizeBefore).toString('utf8').slice(-TAIL_CHARS_MAX);
+    if (output === '') throw silentExitError(path);
+    process.stderr.write(output);
     process.exit(result);
   }
   process.stdout.write(`${result}In the background as process ${child.pid}, log ${path}\n`);
@@ -44,7 +44,7 @@ export async function detach(dataDir: string): Promise<void> {
 }
 
 /** Returns the error for a daemon that exited without a message, as on a full disk. */
-function silentEnd(log: string): MtError {
+function silentExitError(log: string): MtError {
   return new MtError(
     'DISK_FULL',
     `The daemon stopped at once and could not write the reason to ${log}. Its disk is probably full`,

@@ -21,7 +21,7 @@ const lastStartSchema = v.object({
 });
 export type LastStart = v.InferOutput<typeof lastStartSchema>;
 
-export function noteStart(env: NodeJS.ProcessEnv, start: LastStart): void {
+export function recordStart(env: NodeJS.ProcessEnv, start: LastStart): void {
   const folder = startRecordsDir(env);
   const name = createHash('sha256').update(start.data_dir).digest('hex').slice(0, 16);
   const path = join(folder, `${name}.json`);

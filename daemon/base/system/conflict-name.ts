@@ -34,7 +34,7 @@ export function conflictName(
  * @param publisher the file's publisher, if known. It distinguishes a conflict copy from a name such as `plan (draft
  * 2026-12-25).txt`.
  */
-export function originalOf(path: string, publisher?: string): string | null {
+export function conflictOriginalOf(path: string, publisher?: string): string | null {
   const match = path.includes(' (') ? CONFLICT.exec(path) : null;
   return match && (!publisher || publisher === match[2]) ? `${match[1]}${match[3] ?? ''}` : null;
 }

@@ -5,8 +5,8 @@ import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
-import { AS_PLACE, CAN_HOLD, pathOf, rootOf } from '../../../codec/system/files/open-files.ts';
-import { findOpenDirectory, followOwnSymlinks, isOutOfReach, mayOthersWrite, othersMayWrite } from './other-users.ts';
+import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, currentPathOfFd, pathThroughFd } from '../../../codec/system/files/open-files.ts';
+import { findInsecureAncestor, followOwnSymlinks, hasPrivateAncestor, mayOthersWrite, writableByOthersError } from './other-users.ts';
 
 /** Identifies a directory across restarts. */
 export interface DirectoryIdentity {
@@ -26,14 +26,14 @@ export class DirectoryHandle implements DirectoryIdentity {
     this.handle = handle;
     this.path = path;
     this.inode = inode;
-    this.root = rootOf(handle.fd, path);
+    this.root = pathThroughFd(handle.fd, path);
   }
 
   /**
    * Opens a directory that the user named, following only the user's own symlinks.
    * @param typed absolute. @throws as `open`; MtError PERMISSION when others may have put a symlink there.
    */
-  static async named(typed: string): Promise<DirectoryHandle> {
+  static async openUserPath(typed: string): Promise<DirectoryHandle> {
     const held = await DirectoryHandle.open(typed);
     try {
       // Trust the path of the open descriptor, since resolving the path again could race with a swap. A file system
@@ -41,7 +41,7 @@ export class DirectoryHandle implements DirectoryIdentity {
       const fold = (path: string) => path.normalize().toLowerCase();
       const isMeant = async () => fold(held.path) === fold(await followOwnSymlinks(typed));
       if (held.path === typed || (await isMeant())) return held;
-      throw takenPlace(typed);
+      throw directoryReplacedError(typed);
     } catch (error) {
       await held.close();
       throw error;
@@ -54,13 +54,13 @@ export class DirectoryHandle implements DirectoryIdentity {
    * path.
    */
   static async open(typed: string): Promise<DirectoryHandle> {
-    const found = CAN_HOLD ? typed : await realpath(typed);
+    const found = HAS_PROC_FD ? typed : await realpath(typed);
     // Without handles, others must not be able to replace the directory's entries either.
-    const shared = CAN_HOLD ? null : await findOpenDirectory(`${found}/.`);
-    if (shared !== null) throw othersMayWrite(shared);
-    const handle = await open(found, AS_PLACE);
+    const shared = HAS_PROC_FD ? null : await findInsecureAncestor(`${found}/.`);
+    if (shared !== null) throw writableByOthersError(shared);
+    const handle = await open(found, DIRECTORY_HANDLE_FLAGS);
     try {
-      const path = CAN_HOLD ? await pathOf(handle.fd) : found;
+      const path = HAS_PROC_FD ? await currentPathOfFd(handle.fd) : found;
       return new DirectoryHandle(handle, path, (await handle.stat({ bigint: true })).ino);
     } catch (error) {
       await handle.close();
@@ -76,7 +76,7 @@ export class DirectoryHandle implements DirectoryIdentity {
    * inode.
    * @throws as `open`; MtError PATH_NOT_FOUND if it is a different directory.
    */
-  static async again(
+  static async reopen(
     { path, inode }: { path: string; inode: bigint | null },
     isUnproven = false,
   ): Promise<DirectoryHandle> {
@@ -86,8 +86,8 @@ export class DirectoryHandle implements DirectoryIdentity {
       // A case-insensitive file system may report either spelling.
       const mayBeLinked = isUnproven ? held.inode === inode : inode !== null;
       const isMoved = mayBeLinked || held.path.toLowerCase() === path.toLowerCase();
-      if (isSame || (isMoved && (await findOpenDirectory(path)) === null)) return held;
-      throw takenPlace(path);
+      if (isSame || (isMoved && (await findInsecureAncestor(path)) === null)) return held;
+      throw directoryReplacedError(path);
     } catch (error) {
       await held.close();
       throw error;
@@ -126,7 +126,7 @@ export class DirectoryHandle implements DirectoryIdentity {
       return await inner.enter(relative.slice(slash + 1)).finally(() => inner.close());
     }
     const name = relative;
-    const handle = await open(this.at(name), AS_PLACE | constants.O_NOFOLLOW);
+    const handle = await open(this.at(name), DIRECTORY_HANDLE_FLAGS | constants.O_NOFOLLOW);
     try {
       const stats = await handle.stat({ bigint: true });
       return new DirectoryHandle(handle, join(this.path, name), stats.ino);
@@ -145,7 +145,7 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 }
 
-function takenPlace(path: string): MtError {
+function directoryReplacedError(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',
     `Something else has taken the place of the directory ${path}`,
@@ -158,8 +158,8 @@ function takenPlace(path: string): MtError {
  * @param path absolute, and free of symlinks when it was recorded.
  * @throws as DirectoryHandle.reopen and openFile
  */
-export async function openInPlace(path: string, flags: number, mode?: number): Promise<FileHandle> {
-  const directory = await DirectoryHandle.again({ path: dirname(path), inode: null });
+export async function openWithoutSymlinks(path: string, flags: number, mode?: number): Promise<FileHandle> {
+  const directory = await DirectoryHandle.reopen({ path: dirname(path), inode: null });
   return await directory.openFile(basename(path), flags, mode).finally(() => directory.close());
 }
 
@@ -167,10 +167,10 @@ export async function openInPlace(path: string, flags: number, mode?: number): P
  * Resolves many paths below a directory handle with synchronous calls, following no symlink. Each directory is opened once
  * for a run of paths in it.
  */
-export class Descent {
+export class PathResolver {
   readonly #root: string;
   /** The open ancestors of the last directory entered, outermost first. */
-  readonly #way: { readonly name: string; readonly fd: number; readonly root: string }[] = [];
+  readonly #ancestors: { readonly name: string; readonly fd: number; readonly root: string }[] = [];
   #last = '';
 
   /** @param root the `root` of a DirectoryHandle, which must stay open while this resolver is in use. */
@@ -188,12 +188,12 @@ export class Descent {
   directory(relative: string): string {
     if (relative !== this.#last) {
       const names = relative === '' ? [] : relative.split('/');
-      const parting = this.#way.findIndex(({ name }, i) => name !== names[i]);
-      this.#leave(parting < 0 ? this.#way.length : parting);
-      for (const name of names.slice(this.#way.length)) this.#enter(name);
+      const parting = this.#ancestors.findIndex(({ name }, i) => name !== names[i]);
+      this.#leave(parting < 0 ? this.#ancestors.length : parting);
+      for (const name of names.slice(this.#ancestors.length)) this.#enter(name);
       this.#last = relative;
     }
-    return this.#way.at(-1)?.root ?? this.#root;
+    return this.#ancestors.at(-1)?.root ?? this.#root;
   }
 
   close(): void {
@@ -201,14 +201,14 @@ export class Descent {
   }
 
   #enter(name: string): void {
-    const path = `${this.#way.at(-1)?.root ?? this.#root}/${name}`;
-    const fd = openSync(path, AS_PLACE | constants.O_NOFOLLOW);
-    this.#way.push({ name, fd, root: rootOf(fd, path) });
-    if (!CAN_HOLD && mayOthersWrite(fstatSync(fd, { bigint: true })) && !isOutOfReach(path)) throw othersMayWrite(path);
+    const path = `${this.#ancestors.at(-1)?.root ?? this.#root}/${name}`;
+    const fd = openSync(path, DIRECTORY_HANDLE_FLAGS | constants.O_NOFOLLOW);
+    this.#ancestors.push({ name, fd, root: pathThroughFd(fd, path) });
+    if (!HAS_PROC_FD && mayOthersWrite(fstatSync(fd, { bigint: true })) && !hasPrivateAncestor(path)) throw writableByOthersError(path);
   }
 
   #leave(depth: number): void {
     this.#last = '\0'; // matches no path, in case entering fails
-    for (const { fd } of this.#way.splice(depth)) closeSync(fd);
+    for (const { fd } of this.#ancestors.splice(depth)) closeSync(fd);
   }
 }

@@ -75,7 +75,7 @@ export function transientError(cause: unknown, path: string): MtError | null {
   if (code === 'EBUSY') {
     return new MtError('OVERLOADED', `Another program uses "${path}"`, 'Close it there, or try again later.');
   }
-  if (!DISK_IS_AWAY.has(code)) return null;
+  if (!DISK_UNAVAILABLE.has(code)) return null;
   return new MtError(
     'DISK_FAILED',
     withCause(`The disk of "${path}" does not answer (${code})`, 'disk_away', { path }),
@@ -86,13 +86,13 @@ export function transientError(cause: unknown, path: string): MtError | null {
   );
 }
 
-const DISK_IS_AWAY: ReadonlySet<string> = new Set(
+const DISK_UNAVAILABLE: ReadonlySet<string> = new Set(
   'EIO ENXIO ENODEV ESTALE ENOTCONN ESHUTDOWN EHOSTDOWN ETIMEDOUT EREMOTEIO'.split(' '),
 );
 
 /** The errors whose meaning is the same on every system. */
 const KNOWN: ReadonlySet<string> = new Set([
-  ...DISK_IS_AWAY,
+  ...DISK_UNAVAILABLE,
   ...'ENOENT ENOTDIR EISDIR ELOOP EEXIST ENOTEMPTY EINVAL EILSEQ ENAMETOOLONG EACCES EPERM EROFS'.split(' '),
   ...'ENOSPC EDQUOT EFBIG EMFILE ENFILE EBUSY EXDEV EMLINK ENOTSUP ENOSYS'.split(' '),
 ]);
@@ -123,7 +123,7 @@ export function isDiskFull(cause: unknown): boolean {
 }
 
 /** Returns a `catch` handler that rethrows as `fileError`. */
-export function failAt(path: string): (cause: unknown) => never {
+export function rethrowAsFileError(path: string): (cause: unknown) => never {
   return (cause) => {
     throw fileError(cause, path);
   };

@@ -32,7 +32,7 @@ export class JobThread<Job, Answer> {
 
   constructor({ name, beside, data, heap = HEAP_DEFAULT, idleMsMax }: JobThreadOptions) {
     this.#worker = startThread(name, beside, { workerData: data, resourceLimits: heap });
-    this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer));
+    this.#worker.on('message', (answer: Answer) => this.#onResponse(answer));
     this.#worker.on('error', (error: Error) => this.#end(error));
     this.#worker.on('exit', () => this.#end(new Error(`the thread ${name} ended`)));
     this.#worker.unref();
@@ -63,7 +63,7 @@ export class JobThread<Job, Answer> {
     await this.#worker.terminate();
   }
 
-  #onAnswer(answer: Answer): void {
+  #onResponse(answer: Answer): void {
     if (this.#ended) return;
     const { cost, resolve } = this.#pending.shift()!;
     this.load -= cost;

@@ -14,7 +14,7 @@ const OWN: ReadonlySet<number> = new Set([
 const RENUMBERING: ReadonlySet<number> = new Set([0x4d44, 0x2011bab0, 0x65735546, 0xff534d42, 0xfe534d42, 0x786f4256]);
 
 /** Reports whether the path is on a local file system. Returns false if that is unknown. */
-export async function isLocal(path: string): Promise<boolean> {
+export async function isOnLocalFileSystem(path: string): Promise<boolean> {
   if (await isOnSystemVolume(path)) return true;
   return await statfs(path).then(
     ({ type }) => OWN.has(type),

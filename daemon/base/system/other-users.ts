@@ -6,7 +6,7 @@ import { lstat, readlink, realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { HAS_MODES, ownUid } from '../../../codec/system/base/users.ts';
-import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
+import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
 
 type Access = Pick<BigIntStats, 'mode' | 'uid' | 'gid'>;
 
@@ -20,9 +20,9 @@ const SYMLINKS_MAX = 40;
  * @param path absolute.
  * @throws NodeJS.ErrnoException: ENOENT, ELOOP …
  */
-export async function findOpenDirectory(path: string): Promise<string | null> {
+export async function findInsecureAncestor(path: string): Promise<string | null> {
   for await (const { at, directory, found } of stepsTo(path))
-    if (mayOthersReplace(found, directory) && (CAN_HOLD || !isOutOfReach(at))) return at;
+    if (mayOthersReplace(found, directory) && (HAS_PROC_FD || !hasPrivateAncestor(at))) return at;
   return null;
 }
 
@@ -36,10 +36,10 @@ export async function followOwnSymlinks(typed: string): Promise<string> {
   let path = '/';
   for await (const { next, directory, found } of stepsTo(typed)) {
     if (!found.isSymbolicLink()) path = next;
-    else if (mayOthersReplace(found, directory)) throw ledElsewhere(next, await realpath(next));
+    else if (mayOthersReplace(found, directory)) throw untrustedSymlinkError(next, await realpath(next));
   }
   // On systems without handles, only realpath gives the spelling that a case-insensitive file system stores.
-  return CAN_HOLD ? path : await realpath(path);
+  return HAS_PROC_FD ? path : await realpath(path);
 }
 
 interface Step {
@@ -81,10 +81,10 @@ function mayOthersReplace(found: Access, directory: Access): boolean {
  * directory's own mode is then irrelevant.
  * @param path absolute, without symlinks, and with no ancestor that others may change.
  */
-export function isOutOfReach(path: string): boolean {
+export function hasPrivateAncestor(path: string): boolean {
   if (path === dirname(path)) return false;
   const above = lstatSync(dirname(path), { bigint: true });
-  return (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || isOutOfReach(dirname(path));
+  return (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || hasPrivateAncestor(dirname(path));
 }
 
 /** Reports whether another user can create entries in this directory. */
@@ -99,13 +99,13 @@ export function mayOthersWrite(directory: Access): boolean {
  * name, and those who can write to its directory have no access to its content. Linux forbids such hard links when
  * fs.protected_hardlinks is 1.
  */
-export function mayBePlanted(file: Access & Pick<BigIntStats, 'nlink'>, directory: Access): boolean {
+export function mayBePlantedHardLink(file: Access & Pick<BigIntStats, 'nlink'>, directory: Access): boolean {
   if (file.nlink < 2n || has(file, constants.S_IROTH) || !mayOthersWrite(directory)) return false;
   const isForOneGroup = !has(directory, constants.S_IWOTH) && isTrusted(directory.uid);
   return !(isForOneGroup && file.gid === directory.gid && has(file, constants.S_IRGRP));
 }
 
-export function planted(path: string): MtError {
+export function plantedHardLinkError(path: string): MtError {
   return new MtError(
     'PERMISSION',
     `${path} is a hard link. Another user may have put it there to make you share a private file`,
@@ -113,7 +113,7 @@ export function planted(path: string): MtError {
   );
 }
 
-function ledElsewhere(symlink: string, to: string): MtError {
+function untrustedSymlinkError(symlink: string, to: string): MtError {
   return new MtError(
     'PERMISSION',
     `${symlink} is a link that others could have put there. It leads to ${to}`,
@@ -121,7 +121,7 @@ function ledElsewhere(symlink: string, to: string): MtError {
   );
 }
 
-export function othersMayWrite(path: string): MtError {
+export function writableByOthersError(path: string): MtError {
   return new MtError(
     'PERMISSION',
     `Other users can write to ${path}, so they could redirect this daemon to other files`,

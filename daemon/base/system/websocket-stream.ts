@@ -22,7 +22,7 @@ export const WEBSOCKET_OPTIONS = {
 } as const;
 
 /** Wraps an open WebSocket in a byte stream. */
-export function streamOf(webSocket: WebSocket): Duplex {
+export function streamOverWebSocket(webSocket: WebSocket): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,
     read: () => webSocket.resume(),
@@ -45,7 +45,7 @@ export function streamOf(webSocket: WebSocket): Duplex {
   webSocket.on('message', (bytes: Buffer) => stream.push(bytes) || webSocket.pause());
   webSocket.on('close', () => stream.push(null));
   webSocket.on('error', () => stream.destroy());
-  answerPings(webSocket);
+  respondToPings(webSocket);
   return stream;
 }
 
@@ -53,7 +53,7 @@ export function streamOf(webSocket: WebSocket): Duplex {
  * Responds to pings, because proxies close a WebSocket that ignores them. While a pong is unsent, only the newest ping
  * gets a pong (RFC 6455 §5.5.3).
  */
-function answerPings(webSocket: WebSocket): void {
+function respondToPings(webSocket: WebSocket): void {
   let isSending = false;
   let unanswered: Buffer | null = null;
   const send = (): void => {

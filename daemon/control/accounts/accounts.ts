@@ -3,7 +3,7 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { requestsFor } from '../status/status.ts';
+import { countJoinRequests } from '../status/status.ts';
 
 type Methods =
   | 'create_user'
@@ -35,7 +35,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
     find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, callOptions(rest, signal)),
     login: async ({ user_id, password, otp, timeout_ms }, { signal }) => {
       await session.login(user_id, password, { otp, timeoutMs: timeout_ms });
-      return { requests: await requestsFor(context, signal) };
+      return { requests: await countJoinRequests(context, signal) };
     },
     logout: async ({ timeout_ms }) => {
       await session.logout(timeout_ms);

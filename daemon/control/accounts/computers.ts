@@ -7,20 +7,20 @@ import type { TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
-import { addCopies } from '../base/only-copies.ts';
+import { collectOnlyCopies } from '../base/only-copies.ts';
 import { withLinkPaths } from '../links/links.ts';
 
 type Wait = ReturnType<typeof callOptions>;
 
-interface Parts {
+interface Deps {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
   /** The maximum number of last copies listed in a response. */
   readonly namedMax?: number;
 }
 
-export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof typeof computerApi> {
-  const { client, session, namedMax } = parts;
+export function computerHandlers(deps: Deps): Pick<Handlers<ControlApi>, keyof typeof computerApi> {
+  const { client, session, namedMax } = deps;
   /** Resolves a computer id to the trackers' parameters. The user's own computer is retired from every group. */
   const find = async ({ group_id, computer_id }: { group_id: string | null; computer_id: string }, wait: Wait) => {
     const lists = await Promise.all([...new Set([group_id, null])].map((id) => listComputers(client, id, wait)));
@@ -37,18 +37,18 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
   return {
     list_computers: async ({ group_id, ...rest }, { signal }) => {
       const rows = (await listComputers(client, group_id, callOptions(rest, signal))).map((computer) =>
-        computerRowOf(parts, computer),
+        computerRowOf(deps, computer),
       );
       return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };
     },
     list_only_copies: async (params, { signal }) => {
       const wait = callOptions(params, signal);
-      return await addCopies(client.pages('list_only_copies', await find(params, wait), wait), namedMax);
+      return await collectOnlyCopies(client.pages('list_only_copies', await find(params, wait), wait), namedMax);
     },
     forget_computer: async (params) => {
       const wait = callOptions(params);
       const computer = await find(params, wait);
-      const copies = await addCopies(client.pages('list_only_copies', computer, wait), namedMax);
+      const copies = await collectOnlyCopies(client.pages('list_only_copies', computer, wait), namedMax);
       const retired = await client.command('retire_computer', computer, wait);
       return {
         logged_out: computer.group_id === null,
@@ -71,7 +71,7 @@ export function computerHandlers(parts: Parts): Pick<Handlers<ControlApi>, keyof
   };
 }
 
-export function computerRowOf({ client, session }: Parts, computer: TrackedComputer): ComputerRow {
+export function computerRowOf({ client, session }: Deps, computer: TrackedComputer): ComputerRow {
   const { user_id, name, online, last_seen, state, logged_in, fingerprint, app_password } = computer;
   const status = state === 'unpublished' ? 'attention' : state;
   const this_computer = user_id === session.userId && fingerprint === client.identity.fingerprint;

@@ -7,7 +7,7 @@ import {
   encodeInvitation,
   gatewayUrlIn,
   generateInvitation,
-  hashSecret,
+  hashInvitationSecret,
   type Invitation,
   invitationUrlOf,
   refuseServerCode,
@@ -121,9 +121,9 @@ export async function makeInvitation(
   };
   const { expires_at } = await client.command(method, payload, callOptions(rest));
   const outer = ownCluster(client).trackers.filter(({ host }) => !isLoopback(host));
-  const [gateway, isAnswering] = await Promise.all([gatewayUrl(), isAnyAnswering(client, outer)]);
+  const [gateway, isReachable] = await Promise.all([gatewayUrl(), isAnyReachable(client, outer)]);
   const made = {
-    ...generated.written(gateway),
+    ...generated.format(gateway),
     invitation_id: id,
     group_id: payload.group_id,
     ...(isSeveral && { group_ids }),
@@ -131,7 +131,7 @@ export async function makeInvitation(
     expires_at,
   };
   if (outer.length === 0) return { ...made, here_only: true };
-  return { ...made, ...(!isAnswering && { unanswered: outer.map(formatAddress) }) };
+  return { ...made, ...(!isReachable && { unanswered: outer.map(formatAddress) }) };
 }
 
 /**
@@ -140,8 +140,8 @@ export async function makeInvitation(
 export function generateCode(client: TrackerClient) {
   const generated = generateInvitation();
   return {
-    hashed: { id: generated.id, secret_hash: hashSecret(generated) },
-    written: (gatewayUrl: string | null) => {
+    hashed: { id: generated.id, secret_hash: hashInvitationSecret(generated) },
+    format: (gatewayUrl: string | null) => {
       const code = encodeInvitation({ ...ownCluster(client), ...generated });
       return { code, url: gatewayUrl && invitationUrlOf(gatewayUrl, code) };
     },
@@ -164,7 +164,7 @@ export function ownCluster(client: TrackerClient): Pick<Invitation, 'trackers' |
  * Reports whether a tracker of this cluster is reachable at one of these addresses, or through a tunnel on one of their
  * hosts. This daemon itself may use another address, such as loopback.
  */
-async function isAnyAnswering(client: TrackerClient, addresses: readonly Address[]): Promise<boolean> {
+async function isAnyReachable(client: TrackerClient, addresses: readonly Address[]): Promise<boolean> {
   const connected = client.tracker && formatAddress(client.tracker.address);
   if (addresses.some((address) => formatAddress(address) === connected)) return true;
   const options = { identity: client.identity, trust: client.trust, signal: AbortSignal.timeout(PROBE_MS_MAX) };
@@ -184,7 +184,7 @@ function secretOf(
   code: string,
 ): { invitation_id: string; secret: Uint8Array<ArrayBuffer> } {
   const { id, secret, fingerprint, trackers } = decodeInvitation(code);
-  if (trust.isOther(fingerprint)) {
+  if (trust.isOtherCluster(fingerprint)) {
     const other = `${about.dataDir}-2`;
     const places = `--data-dir ${shellWord(other)} --socket ${shellWord(join(other, 'peerd.sock'))}`;
     throw new MtError(

@@ -8,7 +8,7 @@ import { type LastCopies, lastCopiesCondition } from '../../../codec/tracker/las
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
-import { addCopies, type OnlyCopies } from '../base/only-copies.ts';
+import { collectOnlyCopies, type OnlyCopies } from '../base/only-copies.ts';
 
 /** Timeout for listing last copies: enough for a million files from a busy tracker. */
 const LISTING_MS_MAX = 300_000;
@@ -26,7 +26,7 @@ interface Leavers {
   readonly user_id: string | null;
 }
 
-interface Parts {
+interface Deps {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
   /** The maximum number of last copies listed in a response. */
@@ -67,7 +67,7 @@ export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlA
 
 /** Returns the membership handlers that need no folder, which a gateway offers too. */
 export function membershipHandlers(
-  context: Parts,
+  context: Deps,
 ): Pick<Handlers<ControlApi>, 'list_last_copies' | 'remove_member' | 'leave_group'> {
   const { client, session } = context;
   return {
@@ -117,7 +117,7 @@ export async function endMembership<R>(
  * @returns null if the trackers are too old for this query.
  * @throws MtError if they do not respond.
  */
-async function lastCopies(context: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies | null> {
+async function lastCopies(context: Deps, leavers: Leavers, wait: Wait): Promise<OnlyCopies | null> {
   for (const list of [listTogether, listSingly]) {
     try {
       return await list(context, leavers, wait);
@@ -134,7 +134,7 @@ async function lastCopies(context: Parts, leavers: Leavers, wait: Wait): Promise
  * Lists the last copies of all leaving computers in one query. The caller's timeout applies only to the first page, so
  * that a member with many files can leave.
  */
-async function listTogether({ client, session, namedMax }: Parts, leavers: Leavers, wait: Wait): Promise<OnlyCopies> {
+async function listTogether({ client, session, namedMax }: Deps, leavers: Leavers, wait: Wait): Promise<OnlyCopies> {
   const user_id = leavers.user_id ?? session.userId;
   if (user_id === null) throw notLoggedIn();
   const fingerprint = leavers.user_id === null ? client.identity.fingerprint : null;
@@ -142,7 +142,7 @@ async function listTogether({ client, session, namedMax }: Parts, leavers: Leave
   const { files, next } = (await client.pages('list_last_copies', params, wait).next()).value;
   const rest =
     next === null ? [] : client.pages('list_last_copies', params, { ...wait, timeoutMs: LISTING_MS_MAX }, next);
-  return await addCopies(rest, namedMax, await addCopies([{ files }], namedMax));
+  return await collectOnlyCopies(rest, namedMax, await collectOnlyCopies([{ files }], namedMax));
 }
 
 /**
@@ -150,14 +150,14 @@ async function listTogether({ client, session, namedMax }: Parts, leavers: Leave
  * leaving computers have.
  */
 async function listSingly(
-  { client, namedMax }: Parts,
+  { client, namedMax }: Deps,
   { group_id, user_id }: Leavers,
   wait: Wait,
 ): Promise<OnlyCopies> {
   const copies: OnlyCopies = { only_copies: [] };
   for (const { user_id: owner, fingerprint } of await client.listAll('list_computers', { group_id }, wait)) {
     if (user_id === null ? fingerprint === client.identity.fingerprint : owner === user_id)
-      await addCopies(
+      await collectOnlyCopies(
         client.pages('list_only_copies', { group_id, user_id: owner, fingerprint }, wait),
         namedMax,
         copies,

@@ -13,12 +13,12 @@ import { callOptions } from '../base/context.ts';
 import { computerIdOf, computerRowOf } from './computers.ts';
 import { findGateway, generateCode, makeInvitation } from './invitations.ts';
 
-interface Parts {
+interface Deps {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
 }
 
-interface Asked {
+interface ConfirmationParams {
   readonly timeout_ms?: number | undefined;
   readonly otp?: string | undefined;
   readonly yes?: boolean | undefined;
@@ -28,24 +28,24 @@ const limit = PAGE_ITEMS_MAX;
 
 /** Returns the operator's handlers. @param gatewayUrl returns the gateway's URL, or null. */
 export function operatorHandlers(
-  parts: Parts,
-  gatewayUrl: () => Promise<string | null> = () => findGateway(parts.client),
+  deps: Deps,
+  gatewayUrl: () => Promise<string | null> = () => findGateway(deps.client),
 ): Pick<Handlers<ControlApi>, keyof typeof operatorApi> {
-  const { client } = parts;
+  const { client } = deps;
   /**
    * Performs step-up authentication. Call it just before the command, so that a refusal for another reason does not
    * spend the code.
    */
-  const confirm = async ({ otp, ...rest }: Asked): Promise<void> => {
+  const confirm = async ({ otp, ...rest }: ConfirmationParams): Promise<void> => {
     if (otp !== undefined) await client.command('operator_confirm', { otp }, callOptions(rest));
   };
   /** Confirms a reset against the plan of a suspension, which logs out the same computers. */
-  const confirmReset = async (user_id: string, asked: Asked): Promise<void> => {
-    requireAccepted(asked, await client.read('plan_suspension', { user_id }, callOptions(asked)));
-    await confirm(asked);
+  const confirmReset = async (user_id: string, request: ConfirmationParams): Promise<void> => {
+    requireAccepted(request, await client.read('plan_suspension', { user_id }, callOptions(request)));
+    await confirm(request);
   };
   const written = async (generated: ReturnType<typeof generateCode>) => {
-    const { code, url } = generated.written(await gatewayUrl());
+    const { code, url } = generated.format(await gatewayUrl());
     return { login_code: code, url };
   };
   return {
@@ -71,91 +71,91 @@ export function operatorHandlers(
         { after, limit, user_id },
         callOptions(rest, signal),
       );
-      return { computers: computers.map((computer) => computerRowOf(parts, computer)), next };
+      return { computers: computers.map((computer) => computerRowOf(deps, computer)), next };
     },
 
-    operator_suspend: async ({ user_id, dry_run, ...asked }) => {
-      const plan = await client.read('plan_suspension', { user_id }, callOptions(asked));
+    operator_suspend: async ({ user_id, dry_run, ...request }) => {
+      const plan = await client.read('plan_suspension', { user_id }, callOptions(request));
       if (dry_run) return plan;
-      requireAccepted(asked, plan);
-      await client.command('operator_suspend', { user_id }, callOptions(asked));
+      requireAccepted(request, plan);
+      await client.command('operator_suspend', { user_id }, callOptions(request));
       return plan;
     },
-    operator_forget: async ({ user_id, computer_id, stolen, dry_run, ...asked }) => {
-      const all = await client.listAll('operator_computers', { user_id }, callOptions(asked));
+    operator_forget: async ({ user_id, computer_id, stolen, dry_run, ...request }) => {
+      const all = await client.listAll('operator_computers', { user_id }, callOptions(request));
       const { fingerprint } = all.find((computer) => computerIdOf(computer) === computer_id) ?? {};
       if (fingerprint === undefined) {
         const advice = withCommand('List them with: ', `mt operator computers ${user_id}`);
         throw new MtError('NO_SUCH_COMPUTER', `${user_id} has no computer ${computer_id}`, advice);
       }
-      const plan = await client.read('plan_forgetting', { user_id, fingerprint, stolen }, callOptions(asked));
+      const plan = await client.read('plan_forgetting', { user_id, fingerprint, stolen }, callOptions(request));
       if (dry_run) return plan;
-      requireAccepted(asked, plan);
-      await client.command('operator_forget', { user_id, fingerprint, stolen }, callOptions(asked));
+      requireAccepted(request, plan);
+      await client.command('operator_forget', { user_id, fingerprint, stolen }, callOptions(request));
       return plan;
     },
     operator_revoke_link: ({ link_id, ...rest }) =>
       client.command('operator_revoke_link', { link_id }, callOptions(rest)),
-    operator_remove_member: async ({ group_id, user_id, dry_run, ...asked }) => {
-      const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(asked));
+    operator_remove_member: async ({ group_id, user_id, dry_run, ...request }) => {
+      const plan = await client.read('plan_leaving', { group_id, user_id }, callOptions(request));
       if (dry_run) return plan;
-      requireAccepted(asked, { groups: [{ group_id, ends: false, ...plan }] });
-      await confirm(asked);
+      requireAccepted(request, { groups: [{ group_id, ends: false, ...plan }] });
+      await confirm(request);
       await client.command(
         'operator_remove_member',
-        { group_id, user_id, yes: asked.yes === true },
-        callOptions(asked),
+        { group_id, user_id, yes: request.yes === true },
+        callOptions(request),
       );
       return plan;
     },
 
-    operator_add_member: async ({ group_id, user_id, role, ...asked }) => {
-      await confirm(asked);
-      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, callOptions(asked));
+    operator_add_member: async ({ group_id, user_id, role, ...request }) => {
+      await confirm(request);
+      await client.command('operator_add_member', { group_id, user_id, role: role ?? null }, callOptions(request));
       return { group_id, user_id, role: role ?? 'member' };
     },
     operator_invite: async ({ otp, ...params }) => {
       await confirm({ otp, timeout_ms: params.timeout_ms });
       return makeInvitation(client, 'operator_invite', params, gatewayUrl);
     },
-    operator_store: async ({ group_id, ...asked }) => {
-      await confirm(asked);
-      return { group_id, ...(await client.command('operator_store', { group_id }, callOptions(asked))) };
+    operator_store: async ({ group_id, ...request }) => {
+      await confirm(request);
+      return { group_id, ...(await client.command('operator_store', { group_id }, callOptions(request))) };
     },
-    operator_resume: async ({ user_id, ...asked }) => {
-      await confirm(asked);
+    operator_resume: async ({ user_id, ...request }) => {
+      await confirm(request);
       const generated = generateCode(client);
       const { has_code } = await client.command(
         'operator_resume',
         { user_id, login_code: generated.hashed },
-        callOptions(asked),
+        callOptions(request),
       );
       return { user_id, ...(has_code && (await written(generated))) };
     },
-    operator_remove: async ({ user_id, successor, dry_run, ...asked }) => {
-      const plan = await client.read('plan_removal', { user_id, successor }, callOptions(asked));
+    operator_remove: async ({ user_id, successor, dry_run, ...request }) => {
+      const plan = await client.read('plan_removal', { user_id, successor }, callOptions(request));
       if (dry_run) return plan;
-      requireAccepted(asked, plan);
-      await confirm(asked);
-      await client.command('operator_remove', { user_id, successor, yes: asked.yes === true }, callOptions(asked));
+      requireAccepted(request, plan);
+      await confirm(request);
+      await client.command('operator_remove', { user_id, successor, yes: request.yes === true }, callOptions(request));
       return plan;
     },
-    operator_reset_password: async ({ user_id, password: given, ...asked }) => {
-      await confirmReset(user_id, asked);
+    operator_reset_password: async ({ user_id, password: given, ...request }) => {
+      await confirmReset(user_id, request);
       const generated = generateCode(client);
       const password = given ?? generatePassword();
       const is_drawn = given === undefined;
       const params = { user_id, password, is_drawn, login_code: generated.hashed };
-      const { has_code, ...ended } = await client.command('operator_reset_password', params, callOptions(asked));
+      const { has_code, ...ended } = await client.command('operator_reset_password', params, callOptions(request));
       return { user_id, ...(is_drawn && { password }), ...(has_code && (await written(generated))), ...ended };
     },
-    operator_reset_second_factor: async ({ user_id, ...asked }) => {
-      await confirmReset(user_id, asked);
+    operator_reset_second_factor: async ({ user_id, ...request }) => {
+      await confirmReset(user_id, request);
       const generated = generateCode(client);
       await client.command(
         'operator_reset_second_factor',
         { user_id, login_code: generated.hashed },
-        callOptions(asked),
+        callOptions(request),
       );
       return { user_id, ...(await written(generated)) };
     },
@@ -179,7 +179,7 @@ const GROUPS_LISTED_MAX = 10;
  * Requires `yes` if a group would be deleted, files would be lost, or the server's folders would stop.
  * @throws MtError NEEDS_ATTENTION
  */
-function requireAccepted({ yes }: Asked, { logs_out_server, groups = [] }: Consequences): void {
+function requireAccepted({ yes }: ConfirmationParams, { logs_out_server, groups = [] }: Consequences): void {
   const named = (what: string, some: typeof groups): string[] => {
     const ids = some.slice(0, GROUPS_LISTED_MAX).map(({ group_id }) => group_id);
     return ids.length === 0 ? [] : [`${what} ${ids.join(', ')}${some.length > ids.length ? ' and others' : ''}`];

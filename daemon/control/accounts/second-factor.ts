@@ -1,28 +1,28 @@
 // Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are generated
 // here, so that no response of the trackers contains one.
 import {
-  generateAppSecret,
+  generateTotpSecret,
   generateRecoveryCode,
   hashRecoveryCode,
-  parseAppSecret,
+  parseTotpSecret,
 } from '../../../codec/auth/one-time-code.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { factorApi } from '../../../codec/control/factor-api.ts';
 import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
-import { APP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../../codec/tracker/factor-rpc.ts';
+import { TOTP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../../codec/tracker/factor-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
 import { findGateway, generateCode } from './invitations.ts';
 
-interface Parts {
+interface Deps {
   readonly client: TrackerClient;
   readonly session: { readonly userId: string | null };
 }
 
 /** Returns the second-factor handlers. @param gatewayUrl returns the gateway's URL, or null. */
 export function secondFactorHandlers(
-  { client, session }: Parts,
+  { client, session }: Deps,
   gatewayUrl: () => Promise<string | null> = () => findGateway(client),
 ): Pick<Handlers<ControlApi>, keyof typeof factorApi> {
   return {
@@ -32,7 +32,7 @@ export function secondFactorHandlers(
       if (userId === null) throw notLoggedIn();
       const url = await gatewayUrl();
       const server = url === null ? client.members()[0]!.address.host : new URL(url).hostname;
-      return generateAppSecret(`${userId}@${server}`);
+      return generateTotpSecret(`${userId}@${server}`);
     },
     second_factor_on: async ({ password, secret, code, otp, ...rest }) => {
       const recovery_codes = Array.from({ length: RECOVERY_CODE_COUNT }, generateRecoveryCode);
@@ -46,15 +46,15 @@ export function secondFactorHandlers(
     login_code: async (params) => {
       const generated = generateCode(client);
       const { expires_at } = await client.command('create_login_code', generated.hashed, callOptions(params));
-      return { ...generated.written(await gatewayUrl()), expires_at };
+      return { ...generated.format(await gatewayUrl()), expires_at };
     },
   };
 }
 
 /** Parses an authenticator's secret. @throws MtError INVALID_ARGUMENT, which does not repeat the text. */
 function requireAppSecret(typed: string): Uint8Array<ArrayBuffer> {
-  const secret = parseAppSecret(typed);
-  const { min, max } = APP_SECRET_SIZE;
+  const secret = parseTotpSecret(typed);
+  const { min, max } = TOTP_SECRET_SIZE;
   if (secret !== null && secret.length >= min && secret.length <= max) return secret;
   throw new MtError(
     'INVALID_ARGUMENT',

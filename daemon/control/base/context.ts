@@ -10,9 +10,9 @@ import type { Outbox } from '../../network/trackers/outbox.ts';
 import type { ClusterTrust } from '../../network/trackers/trust.ts';
 import type { Reachability } from '../../session/reachability.ts';
 import type { Session } from '../../session/session.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
-import type { Copies } from '../../storage/local-content/copies.ts';
-import type { OwnReads } from '../../transfers/reader/own-reads.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import type { DaemonReader } from '../../transfers/reader/own-reads.ts';
 import type { Scrubber } from '../../transfers/shares/integrity/scrubber.ts';
 import type { ShareMaintenance } from '../../transfers/shares/integrity/share-maintenance.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
@@ -23,7 +23,7 @@ export interface ControlContext {
   readonly trust: ClusterTrust;
   readonly session: Session;
   readonly shares: Shares;
-  readonly copies: Copies;
+  readonly copies: LocalCopies;
   readonly maintenance: ShareMaintenance;
   readonly uploads: Uploads;
   readonly folders: Folders;
@@ -32,8 +32,8 @@ export interface ControlContext {
   readonly scrubber: Scrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
-  readonly reads: OwnReads;
-  readonly settings: SettingsStore;
+  readonly reads: DaemonReader;
+  readonly settings: SettingsTable;
   readonly about: Reachability & {
     readonly version: string;
     readonly dataDir: string;
@@ -52,6 +52,6 @@ export function callOptions(params: { timeout_ms?: number | undefined }, signal?
   };
 }
 
-export function fileOf(params: { group_id: string; file_name: string }): FileRef {
+export function fileRefOf(params: { group_id: string; file_name: string }): FileRef {
   return { groupId: params.group_id, fileName: params.file_name };
 }

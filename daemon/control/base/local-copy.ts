@@ -1,18 +1,18 @@
 // Locates this daemon's copy of a group's file: in a folder, or as a single share.
 import type { FileRef } from '../../../codec/ids.ts';
-import { isOutdated, placeOf } from '../../folder/service/files.ts';
+import { isOutdated, absolutePathOf } from '../../folder/service/files.ts';
 import type { ControlContext } from './context.ts';
 
-type Stores = Pick<ControlContext, 'folders' | 'shares'>;
+type CopySources = Pick<ControlContext, 'folders' | 'shares'>;
 
-export function pathOfCopy({ folders, shares }: Stores, file: FileRef): string | undefined {
+export function pathOfCopy({ folders, shares }: CopySources, file: FileRef): string | undefined {
   const found = folders.files.intact(file);
-  if (found) return placeOf(found);
+  if (found) return absolutePathOf(found);
   const record = shares.record(file);
   return record && shares.files.isServable(record) ? record.path : undefined;
 }
 
-export function isCopyOutdated({ folders, shares }: Stores, file: FileRef): boolean {
+export function isCopyOutdated({ folders, shares }: CopySources, file: FileRef): boolean {
   const found = folders.files.intact(file);
   return found ? isOutdated(found.row) : shares.newerVersion(file) !== null;
 }

@@ -8,7 +8,7 @@ export interface OnlyCopies {
   unnamed?: number;
 }
 
-export async function addCopies(
+export async function collectOnlyCopies(
   pages: AsyncIterable<{ files: OnlyCopy[] }> | Iterable<{ files: OnlyCopy[] }>,
   namedMax = Infinity,
   copies: OnlyCopies = { only_copies: [] },

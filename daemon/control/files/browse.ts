@@ -6,7 +6,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { listEntries } from '../../folder/browse/listing.ts';
-import { groupDeletions, restoreRow } from '../../folder/browse/trash.ts';
+import { groupDeletions, restoreTrashRow } from '../../folder/browse/trash.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 import { listDeleted } from '../../folder/rewind/restore.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
@@ -69,7 +69,7 @@ export function trashHandlers(
       return { rows: rows.slice(0, limit), total: rows.length };
     },
     restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
-      restored: await restoreRow(trackersOfGroup(client, group_id, callOptions(rest)), { path, since, at }),
+      restored: await restoreTrashRow(trackersOfGroup(client, group_id, callOptions(rest)), { path, since, at }),
     }),
   };
 }

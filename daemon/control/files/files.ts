@@ -1,14 +1,14 @@
 // Control methods about the files of groups.
 
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { type FilesPage, filesIn } from '../../../codec/control/control-versions.ts';
+import { type FilesPage, fromFilesPage } from '../../../codec/control/control-versions.ts';
 import { HISTORY_LATEST_EVENTS, listedFile } from '../../../codec/tracker/file-reads.ts';
-import { type Columns, pack, type Row } from '../../../codec/wire/columns.ts';
+import { type Columns, packColumns, type Row } from '../../../codec/wire/columns.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { uploadFile } from '../../folder/service/upload.ts';
 import { columnsIn } from '../../network/trackers/listing.ts';
-import { type ControlContext, callOptions, fileOf } from '../base/context.ts';
+import { type ControlContext, callOptions, fileRefOf } from '../base/context.ts';
 import { isCopyOutdated, pathOfCopy } from '../base/local-copy.ts';
 
 const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
@@ -25,16 +25,16 @@ export function fileHandlers({
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
       const isOutdated = (fileName: string) => isCopyOutdated({ folders, shares }, { groupId: group_id, fileName });
       const pathOf = (fileName: string) => pathOfCopy({ folders, shares }, { groupId: group_id, fileName });
-      const files: ReturnType<typeof filesIn> = [];
+      const files: ReturnType<typeof fromFilesPage> = [];
       const method = removed ? 'list_removed' : 'list_files';
       // There may be 100,000 files, so each page is converted and dropped before the next is read.
       for await (const page of client.pages(method, { group_id }, callOptions(rest, signal))) {
-        const told = columnsIn(listedFile, page);
-        const table = tableOf(told, isOutdated);
-        const listed = brief ? table : { ...table, ...extraColumns(told, pathOf) };
+        const columns = columnsIn(listedFile, page);
+        const table = tableOf(columns, isOutdated);
+        const listed = brief ? table : { ...table, ...extraColumns(columns, pathOf) };
         // A client that sends `brief`, with any value, supports packed pages.
-        if (in_pages) emit(brief === undefined ? listed : pack(listed));
-        else files.push(...filesIn(listed));
+        if (in_pages) emit(brief === undefined ? listed : packColumns(listed));
+        else files.push(...fromFilesPage(listed));
       }
       return { files };
     },
@@ -82,7 +82,7 @@ export function fileHandlers({
       };
     },
     stop_share: async (params) => {
-      const file = fileOf(params);
+      const file = fileRefOf(params);
       await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
       return {};
     },
@@ -111,12 +111,12 @@ function tableOf(
 }
 
 /** Returns the columns that a brief listing omits. @param pathOf returns the local path of a listed file. */
-function extraColumns(told: ListedColumns, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
-  const path = told.file_name.map(pathOf);
+function extraColumns(columns: ListedColumns, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
+  const path = columns.file_name.map(pathOf);
   return {
-    copies: told.copies ?? told.seeders,
-    publisher: told.publisher ?? told.file_name.map(() => null),
-    changed_at: told.changed_at ?? told.file_name.map(() => null),
+    copies: columns.copies ?? columns.seeders,
+    publisher: columns.publisher ?? columns.file_name.map(() => null),
+    changed_at: columns.changed_at ?? columns.file_name.map(() => null),
     ...(path.some(Boolean) && { path }),
   };
 }

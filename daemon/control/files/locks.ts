@@ -1,6 +1,6 @@
 // Control methods about file locks.
 
-import { prefixed } from '../../../codec/causes/causes.ts';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -60,6 +60,6 @@ function limited(signal: AbortSignal, timeoutMs: number | undefined): AbortSigna
 
 function explain(what: string): (error: unknown) => never {
   return (error) => {
-    throw isMtError(error) ? new MtError(error.code, prefixed(`${what}: `, error.reason), error.advice) : error;
+    throw isMtError(error) ? new MtError(error.code, prefixReason(`${what}: `, error.reason), error.advice) : error;
   };
 }

@@ -1,8 +1,8 @@
 // Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted one.
 
-import { prefixed } from '../../../codec/causes/causes.ts';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { Purged, purgeApi } from '../../../codec/control/purge-api.ts';
+import type { PurgeResult, purgeApi } from '../../../codec/control/purge-api.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -36,7 +36,7 @@ export function purgeHandlers({
   };
 }
 
-export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
+export async function purgePath(client: TrackerClient, target: Target, wait: CallSettings): Promise<PurgeResult> {
   // The preview raises any refusal before the first change.
   const purged = { ...(await preview(client, target, wait)), files: 0, versions: 0 };
   const purge = (from: string | null) =>
@@ -48,7 +48,7 @@ export async function purgePath(client: TrackerClient, target: Target, wait: Cal
   return purged;
 }
 
-async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
+async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<PurgeResult> {
   const steps = [];
   for await (const step of pagesOf((from) => client.read('preview_purge', { ...target, from }, wait))) steps.push(step);
   const { devices } = await client.read('list_devices', { group_id: target.group_id }, wait);
@@ -73,7 +73,7 @@ function partWay(isFirst: boolean): (error: unknown) => never {
     const { code, reason } = toMtError(caught);
     throw new MtError(
       code,
-      prefixed('It stopped part of the way. ', reason),
+      prefixReason('It stopped part of the way. ', reason),
       'Run the command again once that is resolved.',
     );
   };

@@ -6,7 +6,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { encodeFrameHeader } from '../../../codec/wire/frames.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
-import { thumbnailAnswerOf } from '../../transfers/reader/thumbnails.ts';
+import { thumbnailResultOf } from '../../transfers/reader/thumbnails.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
 export type ReadMethod = keyof typeof readApi;
@@ -35,7 +35,7 @@ export function readHandlers(
       return {};
     },
     read_thumbnail: async ({ group_id, path, large = false, timeout_ms = COMMAND_MS_DEFAULT }, { signal }) =>
-      thumbnailAnswerOf(
+      thumbnailResultOf(
         await reads.thumbnail(group_id, path, { isLarge: large, signal, timeoutMs: timeout_ms }),
         large,
       ),

@@ -57,11 +57,11 @@ export function rewindHandlers({
     ...snapshotHandlers(client),
     tracker_time: async (params, { signal }) => {
       const wait = callOptions(params, signal);
-      const askedAtMs = performance.now();
+      const requestedAtMs = performance.now();
       const { leader } = await client.read('tracker_status', {}, wait);
       const { now, others } = await client.read('read_clocks', {}, wait);
       const aheadMs = others.find(({ number }) => number === leader)?.ahead_ms ?? 0;
-      return { now: Math.round(now + aheadMs - (performance.now() - askedAtMs)) };
+      return { now: Math.round(now + aheadMs - (performance.now() - requestedAtMs)) };
     },
     list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
       client.read('list_snapshot_names', { group_id }, callOptions(rest, signal)),
@@ -80,7 +80,7 @@ export function rewindHandlers({
             signal,
             onProgress: () => {},
           } as const;
-          return hexOf(manifestHash(encodeManifest(await uploads.describe(request))));
+          return hexOf(manifestHash(encodeManifest(await uploads.computeManifest(request))));
         },
         signal,
       };

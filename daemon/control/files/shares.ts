@@ -1,5 +1,5 @@
 // Control methods about this daemon's shares: their integrity, and their copies elsewhere.
-import type { ControlApi, Copies } from '../../../codec/control/control-api.ts';
+import type { ControlApi, ShareCopyCounts } from '../../../codec/control/control-api.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -9,7 +9,7 @@ import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
 import { waitForCopies } from '../../transfers/shares/copies.ts';
 import { notSharedHere } from '../../transfers/shares/errors.ts';
 import { listShares } from '../../transfers/shares/listing.ts';
-import { type ControlContext, callOptions, fileOf } from '../base/context.ts';
+import { type ControlContext, callOptions, fileRefOf } from '../base/context.ts';
 
 const COUNT_MS_MIN = 1_000;
 
@@ -30,31 +30,31 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
     },
     wait_for_copies: async ({ copies, timeout_ms = COMMAND_MS_DEFAULT, ...params }, { signal, emit }) => {
       const endMs = performance.now() + timeout_ms;
-      let fewest: Copies | null = null;
-      for (const content of contentsOf(context, fileOf(params))) {
+      let fewest: ShareCopyCounts | null = null;
+      for (const content of contentsOf(context, fileRefOf(params))) {
         // Each further file is still counted once after the deadline.
         const timeoutMs = fewest ? Math.max(COUNT_MS_MIN, Math.ceil(endMs - performance.now())) : timeout_ms;
         const found = await waitForCopies(client, content, { copies, timeoutMs, signal, onCount: emit });
         if (!fewest || found.copies < fewest.copies) fewest = found;
         if (copies === null && performance.now() >= endMs) break;
       }
-      if (!fewest) throw notSharedHere(fileOf(params));
+      if (!fewest) throw notSharedHere(fileRefOf(params));
       return fewest;
     },
     relocate: async ({ path, ...params }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { group_id, file_name } = params;
-      const file = fileOf(params);
+      const file = fileRefOf(params);
       const [inFolder] = folders.files.named(file).map(versionOf);
       return { group_id, file_name, path: await maintenance.relocate({ file, path, inFolder, signal, onProgress }) };
     },
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
-      const { pieces, damaged } = await scrubber.scrubNow(fileOf(params), { signal, onProgress });
+      const { pieces, damaged } = await scrubber.scrubNow(fileRefOf(params), { signal, onProgress });
       return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: damaged };
     },
     scrub_status: ({ start }) => {
-      if (start) scrubber.askForAll();
+      if (start) scrubber.requestFullScrub();
       return scrubber.status();
     },
   };

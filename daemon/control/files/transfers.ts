@@ -3,8 +3,8 @@
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TransferLimits } from '../../network/flow/ports.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
-import { type ControlContext, fileOf } from '../base/context.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import { type ControlContext, fileRefOf } from '../base/context.ts';
 
 type Methods =
   | 'download_file'
@@ -22,12 +22,12 @@ interface LimitChange {
 }
 
 /** Returns the limits for a start or reload: the configured limits, else the last that a user set, else none. */
-export function limitsAtStart(settings: SettingsStore, said: LimitChange): TransferLimits {
+export function limitsAtStart(settings: SettingsTable, configured: LimitChange): TransferLimits {
   const set = settings.get('limits');
-  return { up: said.up ?? set?.up ?? 0, down: said.down ?? set?.down ?? 0 };
+  return { up: configured.up ?? set?.up ?? 0, down: configured.down ?? set?.down ?? 0 };
 }
 
-function remember(settings: SettingsStore, { up, down }: LimitChange): void {
+function remember(settings: SettingsTable, { up, down }: LimitChange): void {
   if (up === null && down === null) return;
   const before = settings.get('limits');
   settings.set('limits', { up: up ?? before?.up ?? null, down: down ?? before?.down ?? null });
@@ -37,17 +37,17 @@ export function transferHandlers({ dataPlane, settings }: ControlContext): Pick<
   return {
     download_file: (params, { signal, emit }) => dataPlane.download(params, { signal, onProgress: emit }),
     show_downloads: () => ({ downloads: dataPlane.list() }),
-    show_pieces: (params) => dataPlane.pieces(fileOf(params)),
+    show_pieces: (params) => dataPlane.pieces(fileRefOf(params)),
     pause_download: async (params) => {
-      await dataPlane.pause(fileOf(params));
+      await dataPlane.pause(fileRefOf(params));
       return {};
     },
     resume_download: async (params) => {
-      await dataPlane.resume(fileOf(params));
+      await dataPlane.resume(fileRefOf(params));
       return {};
     },
     cancel_download: async (params) => {
-      await dataPlane.cancel(fileOf(params));
+      await dataPlane.cancel(fileRefOf(params));
       return {};
     },
     limits: ({ up, down }) => {

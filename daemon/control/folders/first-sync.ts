@@ -1,6 +1,6 @@
 // Control methods that show what a first sync of a directory would do. They change nothing.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { FirstSync } from '../../../codec/control/preview-api.ts';
+import type { FirstSyncPreview } from '../../../codec/control/preview-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -55,7 +55,7 @@ export function firstSyncHandlers({
       )?.record;
       if (synced && ((synced.path === path && !anyway) || hasMarker(path, synced))) return { first: null };
       const members = await client.listAll('list_members', { group_id }, wait);
-      const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
+      const first: FirstSyncPreview = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
       // The sync itself creates the directory, or reports why it cannot.
       const directory = await requireDirectory(path).catch(() => null);
       if (directory === null) return { first };

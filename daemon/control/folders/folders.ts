@@ -1,6 +1,6 @@
 // Control methods about synced folders.
 
-import { troubleOf } from '../../../codec/causes/causes.ts';
+import { problemFromError } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { type FolderRow, WAITING_LISTED_MAX } from '../../../codec/control/folder-api.ts';
 import { isMtError, MtError, toMtError, withCommand } from '../../../codec/errors.ts';
@@ -143,7 +143,7 @@ async function unstartedRows(folders: ControlContext['folders']): Promise<Folder
     held: null,
     conflicts: 0,
     ignored: 0,
-    troubles: [{ file: null, ...troubleOf(unstarted.failure) }],
+    troubles: [{ file: null, ...problemFromError(unstarted.failure) }],
     notes: [],
   }));
 }
@@ -157,10 +157,10 @@ export async function currentStatus(
   folder: Folder,
   signal: AbortSignal,
 ): Promise<{ status: FolderStatus; group: Devices | null }> {
-  const ask = (): Promise<Devices> =>
+  const queryDevices = (): Promise<Devices> =>
     client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
   // A daemon that has just started has no connection and no error yet.
-  const answer = await (client.tracker || !client.connectionError ? ask() : Promise.reject(noTracker())).catch(
+  const answer = await (client.tracker || !client.connectionError ? queryDevices() : Promise.reject(noTracker())).catch(
     toMtError,
   );
   const { engine } = folder;

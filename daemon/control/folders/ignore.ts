@@ -75,7 +75,7 @@ export function ignoreHandlers({
         const ofAll = folders
           .of(group_id)
           .flatMap(({ view }) => view.rules().rules.filter(({ source }) => source === 'local'));
-        const change = resolveRemovals([...rules, ...ofAll], local ? 'local' : 'group', add, remove);
+        const change = resolveRuleChange([...rules, ...ofAll], local ? 'local' : 'group', add, remove);
         if (local) await changeLocalRules(group_id, change);
         else await client.command('change_ignore_rules', { group_id, ...change }, wait);
         if (!local)
@@ -84,7 +84,7 @@ export function ignoreHandlers({
             change.add.filter((rule) => rule.startsWith('!')),
           );
       }
-      return listingOf(await rulesFor(group_id, own[0], wait));
+      return ruleListingOf(await rulesFor(group_id, own[0], wait));
     },
     use_gitignore: async ({ group_id, on, local, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
@@ -95,7 +95,7 @@ export function ignoreHandlers({
       if (local && own.length === 0) modes.requireReceiver(group_id);
       if (!on) await changeLocalRules(group_id, { add, remove });
       await liftGitignore(group_id, remove);
-      return listingOf(await rulesFor(group_id, own[0], wait));
+      return ruleListingOf(await rulesFor(group_id, own[0], wait));
     },
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
@@ -111,7 +111,7 @@ export function ignoreHandlers({
   };
 }
 
-export function listingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
+export function ruleListingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
   return { rules: [...rules], ...(usesGitignore && { gitignore: true }) };
 }
 
@@ -125,7 +125,7 @@ interface RuleChange {
  * overriding it with its negation.
  * @throws MtError INVALID_ARGUMENT
  */
-export function resolveRemovals(
+export function resolveRuleChange(
   rules: Rules['rules'],
   source: 'group' | 'local',
   add: readonly string[],

@@ -1,6 +1,6 @@
 // Control methods of `mt keep`: receive-only folders.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { causeIn } from '../../../codec/causes/causes.ts';
+import { pickCause } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -46,7 +46,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         const { groupId, path, keep } = folder.record;
         const ofFiles = [
           ...troubles.flatMap(({ file, message }) => (file === null ? [] : { path: file, message })),
-          ...status.archiveTroubles,
+          ...status.archiveProblems,
         ];
         return {
           group_id: groupId,
@@ -55,7 +55,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
           ...folder.view.keptTotals(status),
           state: state === 'sharing' ? ('fetching' as const) : state,
           reason: reason?.message ?? null,
-          ...(reason && causeIn(reason)),
+          ...(reason && pickCause(reason)),
           troubles: ofFiles.map(({ path, message }) => ({ file_name: fileNameOfPath(path), message })),
         };
       });

@@ -87,8 +87,8 @@ export function previewHandlers(context: ControlContext): Pick<Handlers<ControlA
         if (!(await count(diskEntries(path, (entry) => fixedRuleOf(entry.path) === null, signal)))) isComplete = false;
       }
       // A folder lacks deselected entries, so search the group too. Without a tracker, the folder's count stands.
-      const canAsk = records.length === 0 || client.tracker !== null;
-      if (canAsk && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
+      const canQuery = records.length === 0 || client.tracker !== null;
+      if (canQuery && !(await count(groupEntries(group_id, callOptions(rest, signal))))) isComplete = false;
       return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };
     },
   };

@@ -14,10 +14,10 @@ import {
 } from '../../folder/core/selection.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 import { PRIVATE_DIRECTORY } from '../../folder/rules/ignore.ts';
-import { previewFetch, roomAt } from '../../folder/selective-sync/fit.ts';
-import { Freeing } from '../../folder/selective-sync/free.ts';
+import { previewFetch, availableBytesAt } from '../../folder/selective-sync/fit.ts';
+import { FreeOperation } from '../../folder/selective-sync/free.ts';
 import { totalsAt, untilFetched } from '../../folder/selective-sync/pin.ts';
-import { requireRunning, type Waiting } from '../../folder/selective-sync/progress.ts';
+import { requireRunning, type WaitOptions } from '../../folder/selective-sync/progress.ts';
 import { listSizes, noSuchPath } from '../../folder/selective-sync/sizes.ts';
 import { COMMAND_MS_DEFAULT } from '../../network/trackers/client.ts';
 import { noTracker } from '../../network/trackers/errors.ts';
@@ -60,12 +60,12 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const { engine, paths, waiting } = await prepare(request, signal);
       for (const path of paths) requireSynced(engine, path);
       const { missing } = totalsAt(engine, paths);
-      const room = await roomAt(engine.record.path);
+      const freeBytes = await availableBytesAt(engine.record.path);
       // The archive shrinks to let a download fit.
-      if (room !== null && missing > room && missing > room + engine.view.archiveTotals().size) {
+      if (freeBytes !== null && missing > freeBytes && missing > freeBytes + engine.view.archiveTotals().size) {
         throw new MtError(
           'DISK_FULL',
-          `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(room)}`,
+          `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(freeBytes)}`,
           withCommand(
             'Pin a part of it, make room with ',
             'mt free',
@@ -79,7 +79,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
     },
     free: async (request, { signal }) => {
       const { engine, paths, waiting } = await prepare(request, signal);
-      const freeing = new Freeing(engine, paths, waiting);
+      const freeing = new FreeOperation(engine, paths, waiting);
       const isFile = (path: string): boolean => {
         const { local, remote } = engine.view.rows.get(path);
         return (remote ?? local)?.kind === 'file';
@@ -87,7 +87,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       await modes.select(request.group_id, (before) =>
         paths.reduce((rest, path) => (isFile(path) ? withFreedFile : withDeselected)(rest, path), before),
       );
-      await engine.letLeave(paths);
+      await engine.allowEviction(paths);
       await freeing.untilDecided();
       return await freeing.report(client);
     },
@@ -110,7 +110,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
  * Checks that the path exists locally or in the group.
  * @throws MtError NO_SUCH_FILE; INVALID_ARGUMENT for a path inside a bundle.
  */
-function requireEntry({ view, record }: Engine, path: string, waiting: Waiting): void {
+function requireEntry({ view, record }: Engine, path: string, waiting: WaitOptions): void {
   if (path === PRIVATE_DIRECTORY) throw ignoredError(path, PRIVATE_DIRECTORY);
   const { local, remote } = view.rows.get(path);
   if (path === '' || local || remote) return;

@@ -1,7 +1,7 @@
 // Inspects what links expose and what was uploaded, for the output of `mt link`. Also has this computer's folder keep
 // the files of a fixed link.
 
-import { type FileTree, pagesIn } from '../../../codec/content/file-tree.ts';
+import { type FileTree, directoryPages } from '../../../codec/content/file-tree.ts';
 import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../../codec/control/link-control.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
@@ -21,9 +21,9 @@ const NAMED_LENGTH_MAX = 50_000;
 const PAGES_MAX = 100;
 
 /** The dependencies of the link handlers. A gateway has only the client. */
-export type LinkParts = Pick<ControlContext, 'client'> & Partial<Pick<ControlContext, 'folders' | 'reads'>>;
+export type LinkDeps = Pick<ControlContext, 'client'> & Partial<Pick<ControlContext, 'folders' | 'reads'>>;
 
-interface Surveyed {
+interface InspectedLink {
   readonly group_id: string;
   readonly link_id: string;
   readonly path: string;
@@ -34,12 +34,12 @@ interface Surveyed {
  * Summarises the files that a link exposes, and keeps those of a fixed link in this computer's folder.
  * @throws MtError; PROTOCOL_VERSION from trackers of 0.4.0.
  */
-export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSettings) {
-  const { client, folders } = parts;
+export async function inspectLink(deps: LinkDeps, link: InspectedLink, wait: CallSettings) {
+  const { client, folders } = deps;
   const { group_id, link_id } = link;
   const read = (from: string | null) => client.read('list_linked_files', { group_id, link_id, from }, wait);
   const first = await read(null);
-  const isHidden = await hiddenTest(parts, link, wait);
+  const isHidden = await hiddenTest(deps, link, wait);
   const engine = link.isFixed ? folders?.receiver(group_id)?.engine : undefined;
   const hidden = new NamedPaths();
   const unkept = new NamedPaths();
@@ -53,7 +53,7 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
     for (const { path, hash } of wanting) if (!kept?.has(hexOf(hash))) unkept.add(path);
     for (const file of page.files) {
       if (file.stays_on === false && file.size > 0) unhosted.add(file.path);
-      for (const member of await membersOf(parts, { groupId: group_id, revision: page.revision }, file, wait)) {
+      for (const member of await membersOf(deps, { groupId: group_id, revision: page.revision }, file, wait)) {
         files++;
         size += member.size;
         if (isHidden(member.path)) hidden.add(member.path);
@@ -76,8 +76,8 @@ export async function surveyLink(parts: LinkParts, link: Surveyed, wait: CallSet
 }
 
 /** Finishes counting the lost files of links that the trackers checked only partly, as far as PAGES_MAX allows. */
-export async function checkWhole(
-  client: LinkParts['client'],
+export async function finishLinkChecks(
+  client: LinkDeps['client'],
   group_id: string,
   links: readonly LinkRow[],
   wait: CallSettings,
@@ -113,15 +113,15 @@ export async function checkWhole(
  * Returns the spooled uploads that an ignore rule matches. No folder fetches them, so they stay in the gateway's spool.
  */
 export async function ignoredUploadsOf(
-  parts: LinkParts,
+  deps: LinkDeps,
   group_id: string,
   wait: CallSettings,
 ): Promise<IgnoredUpload[]> {
-  if ((parts.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
-  const read = (from: string | null) => parts.client.read('list_spooled', { group_id, from }, wait);
+  if ((deps.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
+  const read = (from: string | null) => deps.client.read('list_spooled', { group_id, from }, wait);
   let page = await read(null);
   if (page.paths.length === 0) return [];
-  const rules = parts.folders?.receiver(group_id)?.view.rules() ?? (await groupRulesOf(parts, group_id, wait));
+  const rules = deps.folders?.receiver(group_id)?.view.rules() ?? (await groupRulesOf(deps, group_id, wait));
   const uploads: IgnoredUpload[] = [];
   for (let pageCount = 1; ; pageCount++, page = await read(page.next)) {
     for (const path of page.paths) {
@@ -133,7 +133,7 @@ export async function ignoredUploadsOf(
 }
 
 /** Returns the ignore rules of a member's folder that has no local rules. */
-async function groupRulesOf({ client }: LinkParts, group_id: string, wait: CallSettings): Promise<Rules> {
+async function groupRulesOf({ client }: LinkDeps, group_id: string, wait: CallSettings): Promise<Rules> {
   const { settings } = await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait);
   const { team: isTeam, rules: group } = settings!;
   return new IgnoreRules({ mode: 'two-way', isTeam, group, local: [], nested: [], isDeep: true });
@@ -155,10 +155,10 @@ class NamedPaths {
  * Returns a predicate for paths that a file manager would hide or a folder would ignore. Dot names above the link's
  * path do not count, since visitors do not see them.
  */
-async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) {
-  const folder = parts.folders?.receiver(link.group_id);
+async function hiddenTest(deps: LinkDeps, link: InspectedLink, wait: CallSettings) {
+  const folder = deps.folders?.receiver(link.group_id);
   const rules =
-    folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(parts, link.group_id, wait);
+    folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(deps, link.group_id, wait);
   const start = parentOf(link.path).length;
   return (path: string): boolean => /(^|\/)\./.test(path.slice(start)) || rules.ignoredBy(path, false) !== null;
 }
@@ -168,7 +168,7 @@ async function hiddenTest(parts: LinkParts, link: Surveyed, wait: CallSettings) 
  * reachable.
  */
 async function membersOf(
-  { reads }: LinkParts,
+  { reads }: LinkDeps,
   at: { groupId: string; revision: number },
   file: LinkedFile,
   { timeoutMs = COMMAND_MS_DEFAULT, signal = new AbortController().signal }: CallSettings,
@@ -189,7 +189,7 @@ async function* filesBelow(
   path: string,
   signal: AbortSignal,
 ): AsyncGenerator<Pick<LinkedFile, 'path' | 'size'>> {
-  for await (const page of pagesIn(tree, path, signal)) {
+  for await (const page of directoryPages(tree, path, signal)) {
     for (const node of page.nodes) {
       if (node.kind === 'file') yield node;
       else yield* filesBelow(tree, node.path, signal);

@@ -2,12 +2,12 @@
 // opened.
 
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, reachOf } from '../../../codec/auth/link-secret.ts';
+import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, urlReachability } from '../../../codec/auth/link-secret.ts';
 import type { SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { linkControl, MadeLink } from '../../../codec/control/link-control.ts';
+import type { linkControl, CreatedLink } from '../../../codec/control/link-control.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
-import { lastName } from '../../../codec/group-path.ts';
+import { leafName } from '../../../codec/group-path.ts';
 import { versionUrlOf } from '../../../codec/http/version-address.ts';
 import type { SuspendedLinks } from '../../../codec/tracker/link-api.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
@@ -15,10 +15,10 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
 import { publishChangesAt } from './link-changes.ts';
-import { checkWhole, ignoredUploadsOf, type LinkParts, surveyLink } from './link-survey.ts';
+import { finishLinkChecks, ignoredUploadsOf, type LinkDeps, inspectLink } from './link-survey.ts';
 
-export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
-  const { client, folders } = parts;
+export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
+  const { client, folders } = deps;
   return {
     create_link: async ({ timeout_ms, ...terms }, { signal }) => {
       const { group_id, path, mode } = terms;
@@ -33,13 +33,13 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
         request,
         callOptions({ timeout_ms }),
       );
-      const made: MadeLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: reachOf(gateway_url) };
+      const made: CreatedLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: urlReachability(gateway_url) };
       if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
       try {
         const link = { group_id, link_id, path, isFixed: mode === 'fixed' };
-        const { disclosure, version } = await surveyLink(parts, link, callOptions({ timeout_ms }, signal));
+        const { disclosure, version } = await inspectLink(deps, link, callOptions({ timeout_ms }, signal));
         const file_url =
-          mode === 'upload' ? null : versionUrlOf(made.download_url, lastName(path) || group_id, version);
+          mode === 'upload' ? null : versionUrlOf(made.download_url, leafName(path) || group_id, version);
         return { ...made, file_url, ...disclosure };
       } catch (error) {
         // The link exists, and this response is the only source of its URL.
@@ -51,11 +51,11 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
       const wait = callOptions(rest, signal);
       const listed = await listLinks(client, { group_id, check: check && true }, wait);
       return check === 'thorough'
-        ? { ...listed, links: await checkWhole(client, group_id, listed.links, wait) }
+        ? { ...listed, links: await finishLinkChecks(client, group_id, listed.links, wait) }
         : listed;
     },
     list_ignored_uploads: async ({ group_id, ...rest }, { signal }) => ({
-      uploads: await ignoredUploadsOf(parts, group_id, callOptions(rest, signal)),
+      uploads: await ignoredUploadsOf(deps, group_id, callOptions(rest, signal)),
     }),
     preview_link: async ({ group_id, link_id, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);
@@ -66,8 +66,8 @@ export function linkHandlers(parts: LinkParts): Pick<Handlers<ControlApi>, keyof
           `${group_id} has no link ${link_id}`,
           withCommand('List its links: ', `mt link ${group_id}`),
         );
-      const { entry, disclosure } = await surveyLink(
-        parts,
+      const { entry, disclosure } = await inspectLink(
+        deps,
         { group_id, link_id, path: row.path, isFixed: false },
         wait,
       );

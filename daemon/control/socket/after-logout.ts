@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
 import {
   defaultPeerDir,
-  lastingSocket,
+  dataDirSocket,
   requireSocketPath,
   runtimeDir,
   runtimeSocket,
@@ -52,7 +52,7 @@ export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, lo
       lastProblem = message;
     }
   };
-  if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, lastingSocket(env));
+  if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, dataDirSocket(env));
 
   const check = async (): Promise<void> => {
     // Closing unlinks the path, so it must happen before a new socket is bound there.

@@ -6,13 +6,13 @@ import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import {
-  forgetPipe,
+  removePipeFile,
   generatePipe,
   HAS_PIPES,
   isPipeInUse,
-  notePipe,
+  writePipeFile,
   type Pipe,
-  readPipe,
+  readPipeFile,
 } from '../../../codec/system/network/pipes.ts';
 import { stateError } from '../../base/system/disk-error.ts';
 import { prepareSocketDirectory } from './socket-dir.ts';
@@ -55,9 +55,9 @@ async function listenOnPipe(server: Server, socket: string): Promise<Pipe> {
   if (found && isPipeInUse(found) && !(await isRefused(found.name))) throw socketInUse(socket);
   const pipe = generatePipe(socket);
   await listenAt(server, pipe.name, socket);
-  server.once('close', () => forgetPipe(socket));
+  server.once('close', () => removePipeFile(socket));
   try {
-    notePipe(socket, pipe);
+    writePipeFile(socket, pipe);
   } catch (error) {
     throw stateError(`The socket ${socket} cannot be made`, error);
   }
@@ -66,7 +66,7 @@ async function listenOnPipe(server: Server, socket: string): Promise<Pipe> {
 
 function readIfThere(socket: string): Pipe | null {
   try {
-    return readPipe(socket);
+    return readPipeFile(socket);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') return null;

@@ -20,23 +20,23 @@ const OTHERS = 0o077;
  * @returns a warning for the log, or null. @throws MtError PERMISSION when others can come in.
  */
 export async function prepareSocketDirectory(socket: string): Promise<string | null> {
-  const asked = dirname(socket);
+  const requested = dirname(socket);
   try {
     if (!HAS_MODES) {
-      makePrivateDirectory(asked);
+      makePrivateDirectory(requested);
       return null;
     }
-    await mkdir(asked, { recursive: true, mode: 0o700 });
-    await using held = await DirectoryHandle.open(asked);
+    await mkdir(requested, { recursive: true, mode: 0o700 });
+    await using held = await DirectoryHandle.open(requested);
     const directory = held.path;
     const { mode, uid } = await held.handle.stat();
     const own = uid === ownUid();
     if (own && (mode & OTHERS) === 0) return null;
-    if (own && isOfUser(directory)) {
+    if (own && mayTighten(directory)) {
       await chmod(held.root, 0o700);
       return `${directory} was open to others, and is private now: it holds the control socket`;
     }
-    if (isHidden(directory)) return null;
+    if (hasPrivateAncestor(directory)) return null;
     if ((mode & STICKY) !== 0 && uid === 0) {
       return `others can enter ${directory}: the socket itself is private, a directory of its own would be better`;
     }
@@ -46,12 +46,12 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
       'Choose a private directory with --socket DIR/peerd.sock, or make this one private with chmod 700.',
     );
   } catch (error) {
-    throw error instanceof MtError ? error : stateError(`The socket's directory ${asked} cannot be used`, error);
+    throw error instanceof MtError ? error : stateError(`The socket's directory ${requested} cannot be used`, error);
   }
 }
 
 /** Reports whether an ancestor can be entered only by its owner, who is this user or root. */
-function isHidden(directory: string): boolean {
+function hasPrivateAncestor(directory: string): boolean {
   for (let path = dirname(directory); path !== dirname(path); path = dirname(path)) {
     const { mode, uid } = statSync(path);
     if ((mode & OTHERS_ENTER) === 0 && (uid === ownUid() || uid === 0)) return true;
@@ -63,7 +63,7 @@ function isHidden(directory: string): boolean {
  * Reports whether the daemon may tighten the directory's mode: it must be neither the home directory nor, for root, a
  * system directory.
  */
-function isOfUser(directory: string): boolean {
+function mayTighten(directory: string): boolean {
   const home = homedir();
   if (directory === home || (statSync(directory).mode & STICKY) !== 0) return false;
   if (ownUid() !== 0) return true;

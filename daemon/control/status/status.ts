@@ -12,7 +12,7 @@ import { readGatewayUrl } from '../../network/trackers/gateway-url.ts';
 import { checkTunnel } from '../../network/trackers/tunnel-check.ts';
 import { whyUnconfined } from '../../transfers/reader/confinement.ts';
 import { findHeicDecoder } from '../../transfers/reader/heic.ts';
-import { OnlyHere } from '../../transfers/shares/copies.ts';
+import { OnlyHereCache } from '../../transfers/shares/copies.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 
 /** Timeout for reading the leader and the join requests. It is short because `status` is about this daemon. */
@@ -24,7 +24,7 @@ type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_decode
 
 export function statusHandlers(context: ControlContext): Pick<Handlers<ControlApi>, StatusMethod> {
   const { client, session, outbox, dataPlane, about } = context;
-  const onlyHere = new OnlyHere(client);
+  const onlyHere = new OnlyHereCache(client);
   return {
     status: async (_params, { signal }) => {
       const tracker = client.tracker;
@@ -32,7 +32,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const leader = tracker === null ? null : await leaderOf(context, signal);
       const timeoutMs = leader === null ? LEADER_MS_MAX : TRACKERS_MS_MAX;
       const counts = countShares(context);
-      const overview = await onlyHere.ask(session.userId, counts.shared, tracker && { timeoutMs, signal });
+      const overview = await onlyHere.read(session.userId, counts.shared, tracker && { timeoutMs, signal });
       const downloads = { downloading: 0, complete: 0, failed: 0, paused: 0 };
       for (const { state } of dataPlane.list()) downloads[state] += 1;
       return {
@@ -44,7 +44,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         address: formatAddress(about.localAddresses.main),
         other_addresses: about.localAddresses.others.map(formatAddress),
         listening: about.listenPort.address && formatAddress(about.listenPort.address),
-        ...(about.mapping && { router: sayMapping(about.mapping) }),
+        ...(about.mapping && { router: formatMapping(about.mapping) }),
         fingerprint: client.identity.fingerprint,
         cluster_keys: [...context.trust.pins],
         user_id: session.userId,
@@ -84,12 +84,12 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
     },
     check_clocks: async (params, { signal }) => {
       await client.read('read_clocks', {}, callOptions(params, signal)); // connects first, so that the handshake is not measured
-      const askedAtMs = performance.now();
+      const requestedAtMs = performance.now();
       const { now, others } = await client.read('read_clocks', {}, callOptions(params, signal));
       const ahead_ms = now - Date.now();
       const number = client.tracker?.number ?? 0;
       return {
-        within_ms: Math.ceil(performance.now() - askedAtMs),
+        within_ms: Math.ceil(performance.now() - requestedAtMs),
         trackers: [
           { number, ahead_ms },
           ...others.map((other) => ({ number: other.number, ahead_ms: other.ahead_ms + ahead_ms })),
@@ -101,7 +101,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
     }),
     check_port: async (params, { signal }) => {
       const [{ address, ...found }, tunnel] = await Promise.all([
-        about.portCheck.ask(callOptions(params, signal)),
+        about.portCheck.probe(callOptions(params, signal)),
         checkTunnel(client),
       ]);
       const tracker = client.tracker;
@@ -141,7 +141,7 @@ function countSingles({ shares }: ControlContext): { shares: number; outdated: n
   return { shares: records.length, outdated: records.filter((record) => shares.newerVersion(record) !== null).length };
 }
 
-function sayMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {
+function formatMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {
   return { address: address && formatAddress(address), problem };
 }
 
@@ -160,7 +160,7 @@ function allUnreachable(client: ControlContext['client']): TrackerStatus {
 }
 
 /** Returns the number of join requests that wait for this user, or 0 if no tracker responds in time. */
-export async function requestsFor({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
+export async function countJoinRequests({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
   if (session.userId === null) return 0;
   return (await client.read('overview', {}, { timeoutMs: LEADER_MS_MAX, signal }).catch(() => null))?.requests ?? 0;
 }

@@ -1,26 +1,26 @@
 // The state that a listing shows for one entry: whether this computer has it, and whether it syncs.
 
-import { causeIn, troubleOf } from '../../../codec/causes/causes.ts';
+import { pickCause, problemFromError } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Reason } from '../../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../../codec/group-path.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
-import { originalOf } from '../../base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../base/system/conflict-name.ts';
 import type { Shares } from '../../transfers/shares/registry.ts';
 import type { Row } from '../core/entries.ts';
 import { isSelected } from '../core/selection.ts';
 import { PENDING } from '../core/states.ts';
-import { isOutdated, placeOf } from '../service/files.ts';
+import { isOutdated, absolutePathOf } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 
-export interface Stores {
+export interface LocalHolders {
   readonly folders: Folders;
   readonly shares: Shares;
 }
 type EntryState = Pick<EntryRow, 'state' | 'note' | 'cause' | 'args' | 'local_path'>;
 
-export function stateOf(stores: Stores, groupId: string, entry: ListedEntry): EntryState {
+export function entryStateOf(stores: LocalHolders, groupId: string, entry: ListedEntry): EntryState {
   const folder = stores.folders.receiver(groupId);
   const row = folder?.view.rows.get(entry.path);
   const isWanted = row && row.state !== 'deferred' && (row.local || isSelected(entry.path, folder!.record.selection));
@@ -28,13 +28,13 @@ export function stateOf(stores: Stores, groupId: string, entry: ListedEntry): En
 }
 
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
-  if (folder.view.failure) return { state: 'problem', ...noteOf(troubleOf(folder.view.failure)), local_path: null };
+  if (folder.view.failure) return { state: 'problem', ...noteOf(problemFromError(folder.view.failure)), local_path: null };
   const { local, remote, problem, state, marks } = row;
-  const local_path = local ? placeOf({ folder, row }) : null;
+  const local_path = local ? absolutePathOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
   const isLeftOver = state === 'lingering' && remote?.kind === 'directory';
   if (state === 'ignored' || (state === 'lingering' && !isLeftOver)) return as('ignored', marks.rule ?? null);
-  if (local && originalOf(path, remote?.publisher) !== null)
+  if (local && conflictOriginalOf(path, remote?.publisher) !== null)
     return { ...as('conflict'), ...(problem && noteOf(problem)) };
   if (problem) return { ...as('problem'), ...noteOf(problem) };
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
@@ -48,17 +48,17 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
 }
 
 function noteOf(reason: Reason): Pick<EntryRow, 'note' | 'cause' | 'args'> {
-  return { note: reason.message, ...causeIn(reason) };
+  return { note: reason.message, ...pickCause(reason) };
 }
 
 /**
  * Returns the state of an entry that no folder receives: a single download or upload, or a file of a watched or
  * inactive folder.
  */
-function outsideFolder({ folders, shares }: Stores, groupId: string, path: string): EntryState {
+function outsideFolder({ folders, shares }: LocalHolders, groupId: string, path: string): EntryState {
   const file = { groupId, fileName: fileNameOfPath(path) };
   const found = folders.files.intact(file);
-  if (found) return { state: isOutdated(found.row) ? 'outdated' : 'here', note: null, local_path: placeOf(found) };
+  if (found) return { state: isOutdated(found.row) ? 'outdated' : 'here', note: null, local_path: absolutePathOf(found) };
   const record = shares.record(file);
   if (!record || !shares.files.isServable(record)) return { state: 'remote', note: null, local_path: null };
   return { state: shares.newerVersion(file) === null ? 'here' : 'outdated', note: null, local_path: record.path };

@@ -3,7 +3,7 @@
 
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { type EntryQuery, matcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { type EntryQuery, pathMatcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
@@ -13,7 +13,7 @@ import { mtimeMsOf, type Row } from '../core/entries.ts';
 import { isTemporary } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Folder } from '../service/folder.ts';
-import { type Stores, stateOf } from './entry-state.ts';
+import { type LocalHolders, entryStateOf } from './entry-state.ts';
 
 /** The timeout of a tracker query when a folder can supply the listing alone, and so need not wait out an election. */
 const TRACKER_MS_MAX = 2_000;
@@ -22,21 +22,21 @@ type Page = Result<ControlApi, 'list_entries'>;
 type Range = Result<TrackerApi, 'browse'>;
 
 export async function listEntries(
-  parts: Stores & { readonly client: TrackerClient },
+  parts: LocalHolders & { readonly client: TrackerClient },
   groupId: string,
   query: EntryQuery,
   wait: CallSettings,
 ): Promise<Page> {
   await parts.folders.active();
   const folder = parts.folders.receiver(groupId);
-  const ranges = await askTrackers(parts.client, folder, groupId, query, wait);
+  const ranges = await queryTrackers(parts.client, folder, groupId, query, wait);
   const selector = new PageSelector<ListedEntry>(query);
   const offer = (entry: ListedEntry): void => selector.add(sortKeyOf(entry, query.order), entry);
   const listed = new Map(ranges?.flatMap(({ entries }) => entries.map((entry) => [entry.path, entry])));
   for (const entry of listed.values()) offer(entry);
   let total = ranges?.reduce((sum, range) => sum + range.total, 0) ?? 0;
   const deleted = new Set<string>();
-  const rows = folder ? await folder.view.findRows(query, matcherOf(query), ranges ? 'unsynced' : 'all') : [];
+  const rows = folder ? await folder.view.findRows(query, pathMatcherOf(query), ranges ? 'unsynced' : 'all') : [];
   for (const row of rows) {
     if (isDeletedHere(folder!, row)) deleted.add(row.path);
     if (row.path === PRIVATE_DIRECTORY || listed.has(row.path) || (ranges && row.remote)) continue;
@@ -47,13 +47,13 @@ export async function listEntries(
   const { items, lastKey, hasMore } = selector.page();
   const entries = items
     .filter(({ path }) => !deleted.has(path))
-    .map(({ revision, ...entry }): EntryRow => ({ ...entry, ...stateOf(parts, groupId, { ...entry, revision }) }));
+    .map(({ revision, ...entry }): EntryRow => ({ ...entry, ...entryStateOf(parts, groupId, { ...entry, revision }) }));
   const next = hasMore || ranges?.some(({ has_more }) => has_more) ? lastKey : null;
   return { entries, total: Math.max(entries.length, total - deleted.size), next, is_offline: ranges === null };
 }
 
 /** Queries the trackers for every range of the listing. @returns null if the folder must supply the listing alone. */
-async function askTrackers(
+async function queryTrackers(
   client: TrackerClient,
   folder: Folder | undefined,
   group_id: string,

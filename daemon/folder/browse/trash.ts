@@ -1,6 +1,6 @@
 // The trash view: what was deleted in a group. The entries of a deleted directory are merged into one row.
 
-import { prefixed } from '../../../codec/causes/causes.ts';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Deleted, listDeleted, type RestoreTrackers, restore } from '../rewind/restore.ts';
@@ -37,7 +37,7 @@ export function groupDeletions(deleted: readonly Deleted[]): TrashRow[] {
  * @returns how many files and symlinks came back.
  * @throws MtError with the code of the first refusal, after the others were restored.
  */
-export async function restoreRow(
+export async function restoreTrashRow(
   trackers: RestoreTrackers,
   { path, since, at }: Pick<TrashRow, 'path' | 'since' | 'at'>,
 ): Promise<number> {
@@ -48,5 +48,5 @@ export async function restoreRow(
   const [first] = refusals;
   if (!first) return restored.filter(({ kind }) => kind !== 'directory').length;
   const count = deleted.length === 1 ? '' : `${refusals.length} of ${deleted.length} files could not be restored. `;
-  throw new MtError(first.code, prefixed(count, first.reason), first.advice);
+  throw new MtError(first.code, prefixReason(count, first.reason), first.advice);
 }

@@ -18,7 +18,7 @@ export interface ProvisioningFacts {
    * The group needs no confirmation: the user joined it, or was added by an operator or by somebody who may edit one of
    * the user's groups.
    */
-  readonly isUnasked: boolean;
+  readonly isPreapproved: boolean;
   /** The user has just accepted the group. */
   readonly isAccepted: boolean;
   readonly sizeBytes: number;
@@ -31,16 +31,16 @@ export interface ProvisioningFacts {
  * What to do with a group. `leave`: nothing. `place`: create its directory in the top folder. `follow`: continue where
  * its directory is now. The other values are reasons to wait.
  */
-export type Arrival = 'leave' | 'place' | 'follow' | Exclude<WaitingGroup['cause'], 'error'>;
+export type ProvisioningDecision = 'leave' | 'place' | 'follow' | Exclude<WaitingGroup['cause'], 'error'>;
 
-export function decideProvisioning(facts: ProvisioningFacts): Arrival {
+export function decideProvisioning(facts: ProvisioningFacts): ProvisioningDecision {
   const { folder, sizeBytes, askAboveBytes, roomBytes } = facts;
   if (folder === 'moved') return 'follow';
   // The store has no user who could confirm or locate a directory. A keeper fetches what fits, and reports the rest.
   if (facts.isStore) return folder === 'none' || folder === 'elsewhere' ? 'place' : 'leave';
   if (folder !== 'none' || !facts.isTeam) return 'leave';
   if (facts.isAccepted) return 'place';
-  if (!facts.isUnasked) return 'stranger';
+  if (!facts.isPreapproved) return 'stranger';
   if (roomBytes !== null && sizeBytes > roomBytes) return 'room';
   return askAboveBytes !== null && sizeBytes > askAboveBytes ? 'size' : 'place';
 }

@@ -1,7 +1,7 @@
 // Classifies a directory's files by what a first sync would do with each. docs/folders.md has the table.
-import type { Finding } from '../../../codec/control/preview-api.ts';
+import type { ComparisonFinding } from '../../../codec/control/preview-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
-import type { GroupPast } from './group-past.ts';
+import type { GroupHistory } from './group-past.ts';
 
 /** The most paths remembered for one content. A licence text may be at thousands of paths. */
 const TWINS_MAX = 16;
@@ -19,20 +19,20 @@ export interface GroupEntry extends LocalFile {
   readonly mayEdit: boolean;
 }
 
-export interface Verdict extends LocalFile, Pick<Finding, 'kind' | 'outcome'> {
+export interface FileVerdict extends LocalFile, Pick<ComparisonFinding, 'kind' | 'outcome'> {
   /** For `elsewhere`: the group's paths with this content. */
   readonly twins?: readonly string[];
 }
 
-export class Comparer {
+export class FirstSyncPredictor {
   readonly #entries: ReadonlyMap<string, GroupEntry>;
-  readonly #past: GroupPast;
+  readonly #past: GroupHistory;
   readonly #isReader: boolean;
   readonly #sizes = new Set<number>();
   readonly #twins = new Map<string, string[]>();
 
   /** @param entries by path. They include the bundles, and all that have the path or the size of a local file. */
-  constructor(entries: ReadonlyMap<string, GroupEntry>, past: GroupPast, isReader: boolean) {
+  constructor(entries: ReadonlyMap<string, GroupEntry>, past: GroupHistory, isReader: boolean) {
     this.#entries = entries;
     this.#past = past;
     this.#isReader = isReader;
@@ -47,11 +47,11 @@ export class Comparer {
 
   /** Reports whether the file's content can change its verdict. */
   needsHash({ path, size }: LocalFile): boolean {
-    return !this.#isInBundle(path) && (this.#sizes.has(size) || this.#past.marksAt(path).length > 0);
+    return !this.#isInBundle(path) && (this.#sizes.has(size) || this.#past.hashPrefixesAt(path).length > 0);
   }
 
   /** Predicts what a first sync would do with a file. @param hash null if the file was not read. */
-  judge({ path, size }: LocalFile, hash: string | null): Verdict {
+  predict({ path, size }: LocalFile, hash: string | null): FileVerdict {
     const entry = this.#entries.get(path);
     const mayBeEqual = entry?.kind === 'file' && entry.size === size;
     if (this.#isInBundle(path) || (mayBeEqual && hash === null))
@@ -59,7 +59,7 @@ export class Comparer {
     if (entry?.hash === hash) return { path, size, kind: 'equal', outcome: 'none' };
 
     const moved = this.#past.placesOf(path).filter((place) => this.#entries.get(place)?.hash === hash);
-    const isOld = moved.length > 0 || this.#past.marksAt(path).some((mark) => hash?.startsWith(mark));
+    const isOld = moved.length > 0 || this.#past.hashPrefixesAt(path).some((mark) => hash?.startsWith(mark));
     const outcome = isOld ? 'follow' : this.#isReader || entry?.mayEdit === false ? 'withhold' : 'publish';
     if (entry) return { path, size, kind: 'different', outcome };
     const twins = moved.length > 0 ? moved : this.#twins.get(hash ?? '');

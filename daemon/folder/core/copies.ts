@@ -11,20 +11,20 @@
 
 import type { Row } from './entries.ts';
 import { hasContent, isIntact, isSame } from './entries.ts';
-import { UNDER_WAY, UNJUDGED } from './states.ts';
+import { UNDER_WAY, UNRECONCILED } from './states.ts';
 
 /** Returns the content for which the trackers should count this row as a copy. */
-export function heldBy({ base, local, state, problem, marks }: Row): string | null {
+export function heldContentOf({ base, local, state, problem, marks }: Row): string | null {
   if (!base || marks.stopped || !hasContent(base.local)) return null;
   // A row that is being retried was reconciled before, and so was an ignored one.
-  const isWaiting = UNJUDGED.includes(state) || state === 'waiting' || state === 'moving' || state === 'leaving';
+  const isWaiting = UNRECONCILED.includes(state) || state === 'waiting' || state === 'moving' || state === 'leaving';
   const isUndecided = isWaiting && problem === null && marks.rule === undefined;
   return isSame(local, base.local) || isUndecided || local?.kind === 'problem' ? base.local.content : null;
 }
 
-export function withheldBy(row: Row): string | null {
+export function withheldContentOf(row: Row): string | null {
   const { base, local, state, problem, marks } = row;
-  if (!base || marks.stopped || !hasContent(base.local) || heldBy(row) !== null) return null;
+  if (!base || marks.stopped || !hasContent(base.local) || heldContentOf(row) !== null) return null;
   const isPending =
     marks.rule !== undefined ||
     state === 'held' ||
@@ -43,7 +43,7 @@ export function isOfferedChange(row: Row): boolean {
 }
 
 /** Returns the group's content at this path, if the row has come to rest without it. */
-export function wantedBy(row: Row): string | null {
+export function wantedContentOf(row: Row): string | null {
   const { remote, state } = row;
   if (!hasContent(remote) || state === 'synced' || UNDER_WAY.includes(state)) return null;
   return isIntact(row) && isSame(row.local, remote) ? null : remote!.content;

@@ -1,13 +1,13 @@
 // Summarises the verdicts of a comparison. A directory that the group has under another name becomes one example.
-import type { Example, Finding } from '../../../codec/control/preview-api.ts';
-import { lastName, parentOf } from '../../../codec/group-path.ts';
-import type { Verdict } from './comparison.ts';
+import type { FindingExample, ComparisonFinding } from '../../../codec/control/preview-api.ts';
+import { leafName, parentOf } from '../../../codec/group-path.ts';
+import type { FileVerdict } from './comparison.ts';
 
 /** Examples for each finding. Even with the longest paths, the response fits in a frame. */
 const EXAMPLES_MAX = 5;
-const KINDS: readonly Finding['kind'][] = ['equal', 'new', 'different', 'elsewhere', 'unchecked'];
+const KINDS: readonly ComparisonFinding['kind'][] = ['equal', 'new', 'different', 'elsewhere', 'unchecked'];
 
-export function findingsOf(verdicts: readonly Verdict[]): Finding[] {
+export function findingsOf(verdicts: readonly FileVerdict[]): ComparisonFinding[] {
   const groups = Map.groupBy(verdicts, ({ kind, outcome }) => `${KINDS.indexOf(kind)} ${outcome}`);
   return [...groups.keys()].sort().map((key) => {
     const some = groups.get(key)!;
@@ -25,7 +25,7 @@ export function findingsOf(verdicts: readonly Verdict[]): Finding[] {
  * Returns the apparent renames, those with the most files first. A directory counts as renamed if one directory of the
  * group has at least half of its files, and none is in place.
  */
-function renamesIn(elsewhere: readonly Verdict[], all: readonly Verdict[]): Example[] {
+function renamesIn(elsewhere: readonly FileVerdict[], all: readonly FileVerdict[]): FindingExample[] {
   const totals = new Map<string, number>();
   const inPlace = new Set<string>();
   for (const { path, kind, size } of all) {
@@ -38,7 +38,7 @@ function renamesIn(elsewhere: readonly Verdict[], all: readonly Verdict[]): Exam
   for (const file of elsewhere) for (const pair of directoryPairsOf(file)) increment(votes, keyOf(pair));
   const votesFor = (pair: Pair): number => votes.get(keyOf(pair))!;
 
-  const examples = new Map<string, Example>();
+  const examples = new Map<string, FindingExample>();
   for (const file of elsewhere) {
     const [outermost] = directoryPairsOf(file)
       .filter((pair) => !inPlace.has(pair.here) && 2 * votesFor(pair) >= (totals.get(pair.here) ?? 0))
@@ -58,10 +58,10 @@ interface Pair {
 }
 
 /** Returns the directories below which the file and one of its twins have the same relative path. */
-function directoryPairsOf({ path, twins = [] }: Verdict): Pair[] {
+function directoryPairsOf({ path, twins = [] }: FileVerdict): Pair[] {
   const above = ({ here, there }: Pair): Pair[] => {
     const pair = { here: parentOf(here), there: parentOf(there) };
-    return lastName(here) === lastName(there) && pair.here !== '' ? [pair, ...above(pair)] : [];
+    return leafName(here) === leafName(there) && pair.here !== '' ? [pair, ...above(pair)] : [];
   };
   return twins.flatMap((there) => above({ here: path, there }));
 }

@@ -1,13 +1,13 @@
 // Rewrites a selection after the group has moved entries, so that it keeps naming the same files and directories.
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
-import type { OwnSelection } from './selection.ts';
+import type { StoredSelection } from './selection.ts';
 
 /**
  * Returns the selection with its paths moved. A path follows its own entry, or its nearest ancestor if the group has no
  * entry there. A moved path overrides one that the selection already names, which described another entry.
  * @param places maps each entry's former path to its current one.
  */
-export function followed(selection: OwnSelection, places: ReadonlyMap<string, string>): OwnSelection {
+export function selectionAfterMoves(selection: StoredSelection, places: ReadonlyMap<string, string>): StoredSelection {
   const follow = (path: string): string => {
     let anchor = path;
     while (anchor !== '' && !places.has(anchor)) anchor = parentOf(anchor);

@@ -14,7 +14,7 @@ import {
   type TreeView,
 } from './entries.ts';
 import { isRenamed, isUnsettled } from './moves.ts';
-import { reconcile, unconfirmed } from './reconcile.ts';
+import { reconcile, unconfirmedBase } from './reconcile.ts';
 import type { Policy, Step } from './steps.ts';
 
 const SYNCED_KINDS: ReadonlySet<Local['kind']> = new Set(['file', 'bundle', 'directory', 'link']);
@@ -23,7 +23,7 @@ const SYNCED_KINDS: ReadonlySet<Local['kind']> = new Set(['file', 'bundle', 'dir
 type IsPublished = (hash: string) => boolean;
 
 /** The counts of distinct files by which the guard decides. */
-export interface Tally {
+export interface GuardTally {
   /** Deleted or overwritten by commits within the window. */
   readonly published: number;
   /** Deleted or overwritten here, and not committed. A file that is also among `published` counts here only. */
@@ -38,19 +38,19 @@ export interface Tally {
  * The guard's decision. `wait`: nothing is published until the unsettled files decide it, so that the first part of a
  * mass change does not slip through.
  */
-export type Verdict = 'publish' | 'wait' | 'hold';
+export type GuardVerdict = 'publish' | 'wait' | 'hold';
 
-export function verdictOf({ published, pending, unsettled, files }: Tally): Verdict {
-  if (pending > 0 && isMass(published + pending, files)) return 'hold';
-  return unsettled > 0 && isMass(published + pending + unsettled, files) ? 'wait' : 'publish';
+export function guardVerdictOf({ published, pending, unsettled, files }: GuardTally): GuardVerdict {
+  if (pending > 0 && isMassChange(published + pending, files)) return 'hold';
+  return unsettled > 0 && isMassChange(published + pending + unsettled, files) ? 'wait' : 'publish';
 }
 
-export function isMass(count: number, files: number): boolean {
+export function isMassChange(count: number, files: number): boolean {
   return count >= GUARD_FILES_MIN && count * GUARD_SHARE_DIVISOR >= files;
 }
 
 /** Returns how a row counts in the tally; null if it does not. */
-export function classify(
+export function classifyForGuard(
   row: Row,
   view: TreeView,
   policy: Policy,
@@ -61,7 +61,7 @@ export function classify(
   // The entry may turn out to be an old copy.
   if (step.op === 'ask') return 'unsettled';
   if (step.op !== 'rest') {
-    if (!destroys(row, step, view, isPublished)) return null;
+    if (!isDestructive(row, step, view, isPublished)) return null;
     return hasPublishedFile(row, isPublished) && sameInode(row, view).some(isUnsettled) ? 'unsettled' : 'pending';
   }
   if (step.state === 'unsettled') return 'unsettled';
@@ -69,11 +69,11 @@ export function classify(
   if (sameInode(row, view).some(isUnsettled)) return 'unsettled';
   // A file that was edited and renamed: its removal follows once the new name is published.
   const isRemoved = !row.local && row.base !== null && isRenamed(row, view);
-  return isRemoved && destroys(row, { op: 'remove' }, view, isPublished) ? 'pending' : null;
+  return isRemoved && isDestructive(row, { op: 'remove' }, view, isPublished) ? 'pending' : null;
 }
 
 /** Reports whether the step removes or replaces a file of the group, and the user has not confirmed that. */
-export function destroys(row: Row, { op }: Step, view: TreeView, isPublished: IsPublished): boolean {
+export function isDestructive(row: Row, { op }: Step, view: TreeView, isPublished: IsPublished): boolean {
   const { base, local, remote, marks } = row;
   if (!hasContent(remote) || !['put', 'link', 'mkdir', 'remove'].includes(op)) return false;
   if (marks.confirmed === confirmationOf(row)) return false;
@@ -111,9 +111,9 @@ export function confirmationOf({ local }: Row): string {
  * fetches the group's entry, and archives the local one for 30 days.
  * @returns null if the row has no change to publish.
  */
-export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'base' | 'marks'> | null {
+export function undoFieldsOf(row: Row, view: TreeView, policy: Policy): Pick<Row, 'base' | 'marks'> | null {
   const { base, local, remote, marks } = row;
-  if (!local) return base && { base: unconfirmed(base), marks: { ...marks, deselected: undefined } };
+  if (!local) return base && { base: unconfirmedBase(base), marks: { ...marks, deselected: undefined } };
   if (!SYNCED_KINDS.has(local.kind) || completesUnpacking(row, view)) return null;
   const step = reconcile(row, view, policy);
   // Without a base, the group's attributes win.

@@ -5,12 +5,12 @@
 //   evict:  expired versions ──▶ retired versions, oldest first ──▶ current versions with the most copies
 //
 // A retired version is an earlier version of a file, or any version of a removed file.
-import { RETIRED_MS } from '../../../codec/limits.ts';
-import { costOf, peakOf, type Sized } from './room.ts';
-import type { Neighbours, Share } from './shared-disk.ts';
+import type { Neighbours, TenantReport } from './shared-disk.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
+import { diskUsageOf, peakDiskUsageOf, type ContentSize } from './room.ts';
 
 /** A current version is evicted only while this many other keepers have it and are online: an offline one may never return. */
-export const OTHERS_MIN = 2;
+export const OTHER_KEEPERS_MIN = 2;
 /** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
 const RESERVE_FOR_NEW = 1 / 10;
 /**
@@ -32,7 +32,7 @@ export interface KeepOptions {
 }
 
 /** One version of a file. */
-export interface Content extends Sized {
+export interface Content extends ContentSize {
   readonly fileName: string;
   readonly version: number;
   readonly isCurrent: boolean;
@@ -61,7 +61,7 @@ export interface PlannedEviction<C extends Content> {
   readonly isExpired?: true;
 }
 
-export interface Plan<C extends Content> {
+export interface KeeperPlan<C extends Content> {
   /** The contents to fetch, by priority. All fit once the evictions are done. */
   readonly fetch: readonly C[];
   readonly evict: readonly PlannedEviction<C>[];
@@ -74,7 +74,7 @@ export interface Plan<C extends Content> {
   /** Likewise for retired versions. */
   readonly retiredSourceless: number;
   /** The report for the other keepers on the disk. Present only if the input has `neighbours`. */
-  readonly share?: Share;
+  readonly share?: TenantReport;
 }
 
 export interface PlanInput<C extends Content> {
@@ -94,7 +94,7 @@ export interface PlanInput<C extends Content> {
   readonly deficitBytes?: number;
 }
 
-export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
+export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> {
   const { contents, options, usedBytes, nowMs, salt, neighbours, deficitBytes = 0 } = input;
   const isSpare = (content: C): boolean =>
     !content.isCurrent && !content.inSnapshot && nowMs - content.retiredAtMs! > PROTECTED_MS;
@@ -114,15 +114,15 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
   let sourceless = 0;
   for (const content of rarestFirst(current, salt)) {
     if (content.seeders === 0) sourceless++;
-    else if (budget.makeRoom(content)) fetch.push(content);
+    else if (budget.reserve(content)) fetch.push(content);
     else short.push(content);
   }
   const isLacking = short.length + fetch.length > 0 || contents.some((one) => one.isCurrent && one.here === 'fetching');
-  if (neighbours) budget.give(neighbours.owedBytes, isSpare);
+  if (neighbours) budget.evictForOthers(neighbours.requestedBytes, isSpare);
   const reserve = (options.roomBytes ?? 0) * RESERVE_FOR_NEW;
   const retired = wanted.filter(({ isCurrent, seeders }) => !isCurrent && seeders > 0);
   for (const content of retired.sort((a, b) => b.retiredAtMs! - a.retiredAtMs!)) {
-    if (budget.freeBytes - peakOf(content) < reserve || (neighbours?.areLacking && isSpare(content))) continue;
+    if (budget.freeBytes - peakDiskUsageOf(content) < reserve || (neighbours?.areLacking && isSpare(content))) continue;
     budget.take(content);
     fetch.push(content);
   }
@@ -130,7 +130,7 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
   const retiredSourceless = wanted.length - current.length - retired.length;
   const plan = { fetch, evict, cancel: [...cancel, ...stopped], short: short.length, sourceless, retiredSourceless };
   if (!neighbours) return plan;
-  const spare = budget.evictable.filter(isSpare).map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: costOf(one) }));
+  const spare = budget.evictable.filter(isSpare).map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: diskUsageOf(one) }));
   const ownBytes = budget.freeBytes + totalCost(budget.evictable) - deficitBytes;
   return { ...plan, share: { spare, isLacking, neededBytes: neededFor(short, ownBytes, neighbours.spareBytes) } };
 }
@@ -141,7 +141,7 @@ export function planKeep<C extends Content>(input: PlanInput<C>): Plan<C> {
  */
 function neededFor(short: readonly Content[], ownBytes: number, othersBytes: number): number {
   let wantedBytes = 0;
-  for (const bytes of short.map(peakOf).sort((a, b) => a - b))
+  for (const bytes of short.map(peakDiskUsageOf).sort((a, b) => a - b))
     if (wantedBytes + bytes <= ownBytes + othersBytes) wantedBytes += bytes;
   return wantedBytes > 0 ? Math.max(0, wantedBytes - ownBytes) : 0;
 }
@@ -163,10 +163,10 @@ function retention(
   return ({ fileName, version, retiredAtMs, copies, here, inSnapshot }) => {
     if (inSnapshot) return true;
     if (version >= (firstKept.get(fileName) ?? Number.POSITIVE_INFINITY)) return true;
-    if (retiredAtMs === null || nowMs - retiredAtMs > RETIRED_MS) return false;
+    if (retiredAtMs === null || nowMs - retiredAtMs > VERSION_RETENTION_MS) return false;
     // The store must serve a version while every other computer is off. Other keepers fetch it only if the loss of one
     // computer would destroy it.
-    return isStore || here !== null || copies < OTHERS_MIN;
+    return isStore || here !== null || copies < OTHER_KEEPERS_MIN;
   };
 }
 
@@ -202,7 +202,7 @@ class Budget<C extends Content> {
     usedBytes: number,
     mayEvict: (content: C) => boolean,
   ) {
-    this.#othersMin = Math.max(OTHERS_MIN, copies ?? 0);
+    this.#othersMin = Math.max(OTHER_KEEPERS_MIN, copies ?? 0);
     const kept = contents.filter((content) => content.here === 'kept' && !expired.has(content) && mayEvict(content));
     this.#downloads = contents.filter(({ here }) => here === 'fetching').sort((a, b) => b.copies - a.copies);
     const taken = usedBytes - totalCost([...expired]) + totalCost(this.#downloads);
@@ -222,14 +222,14 @@ class Budget<C extends Content> {
   }
 
   /** Evicts spare versions for other groups. The freed space is not added to this keeper's budget. */
-  give(bytes: number, isSpare: (content: C) => boolean): void {
+  evictForOthers(bytes: number, isSpare: (content: C) => boolean): void {
     const given = minimalSubset(this.#candidates.filter(isSpare), bytes).slice(0, EVICTIONS_MAX);
     this.#evict(given, 0);
     this.freeBytes -= totalCost(given);
   }
 
   take(content: C): void {
-    this.freeBytes -= costOf(content);
+    this.freeBytes -= diskUsageOf(content);
   }
 
   /**
@@ -260,8 +260,8 @@ class Budget<C extends Content> {
    * Reserves space for a content, evicting others if necessary.
    * @returns false if it does not fit, even after all evictions that its rarity justifies.
    */
-  makeRoom(content: C): boolean {
-    const missing = peakOf(content) - this.freeBytes;
+  reserve(content: C): boolean {
+    const missing = peakDiskUsageOf(content) - this.freeBytes;
     if (missing > 0) {
       if (this.evictions.length >= EVICTIONS_MAX || this.#evictableBytesFor(content.copies) < missing) return false;
       this.#evict(minimalSubset(this.#evictableFor(content.copies), missing), this.#othersMin);
@@ -297,7 +297,7 @@ function prefixOf<C extends Content>(contents: readonly C[], bytes: number): C[]
   let left = bytes;
   return contents.filter((content) => {
     if (left <= 0) return false;
-    left -= costOf(content);
+    left -= diskUsageOf(content);
     return true;
   });
 }
@@ -310,13 +310,13 @@ function minimalSubset<C extends Content>(contents: readonly C[], bytes: number)
   const prefix = prefixOf(contents, bytes);
   let excess = totalCost(prefix) - bytes;
   const needed = prefix.toReversed().filter((one) => {
-    if (costOf(one) > excess) return true;
-    excess -= costOf(one);
+    if (diskUsageOf(one) > excess) return true;
+    excess -= diskUsageOf(one);
     return false;
   });
   return needed.reverse();
 }
 
 function totalCost(contents: readonly Content[]): number {
-  return contents.reduce((sum, content) => sum + costOf(content), 0);
+  return contents.reduce((sum, content) => sum + diskUsageOf(content), 0);
 }

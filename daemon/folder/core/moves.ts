@@ -30,7 +30,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const { remote } = source;
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
   if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
-  if (isRemovalInDoubt(source, view)) return rest('moving');
+  if (isRemovalUnconfirmed(source, view)) return rest('moving');
   // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
   if ((!remote || isBundleSupplanted(source)) && isEditedBundle && !row.marks.unverified)
@@ -153,7 +153,7 @@ export function isEditedElsewhere(row: Row, view: TreeView): boolean {
  * Reports whether a renamed and edited bundle has left its path in the group, so that only the trackers can distinguish
  * a removal from a loss.
  */
-export function isRemovalInDoubt(row: Row, view: TreeView): boolean {
+export function isRemovalUnconfirmed(row: Row, view: TreeView): boolean {
   return !row.local && row.marks.unverified === true && hasLeftGroup(row) && isEditedElsewhere(row, view);
 }
 

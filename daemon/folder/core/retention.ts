@@ -1,9 +1,9 @@
 // The reasons for which an archived file may be deleted, and the order in which an archive sheds its versions. It is pure, and
 // engine/archive/destroyer.ts is the only code that acts on a reason. docs/folder-rules.md has the table.
 
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { Lifetime } from '../../../codec/thinning.ts';
-import { worthOf } from '../../../codec/thinning.ts';
+import { retentionPriorityOf } from '../../../codec/thinning.ts';
 import type { PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 
 /** The archive's limit as a fraction of the disk's capacity, unless the user sets a limit. */
@@ -23,7 +23,7 @@ export type DestroyReason =
   | 'link ended';
 
 /** An archived content's status in the group and under the archive's policy. An absent flag is false. */
-export interface Standing {
+export interface RetentionStatus {
   /**
    * From `check_contents`: null for a current version, 0 if the trackers do not know the content, else when it was
    * replaced.
@@ -47,14 +47,14 @@ export interface Standing {
   readonly isLinkEnded?: boolean;
 }
 
-export interface ArchivedFacts extends Standing {
+export interface ArchivedFacts extends RetentionStatus {
   /** Unix ms. */
   readonly archivedAtMs: number;
   /**
    * Why the file is in the archive. `unreceived`: the group may never have received it, or has lost it in a recovery.
    * `evicted`: it was current when it left the folder.
    */
-  readonly fate: 'retired' | 'unreceived' | 'evicted';
+  readonly disposition: 'retired' | 'unreceived' | 'evicted';
   /** The file was hashed after it was archived, and has not changed since. */
   readonly isVerified: boolean;
   /** How a program has the file open. */
@@ -73,9 +73,9 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
   if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
-  const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > RETIRED_MS;
+  const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > VERSION_RETENTION_MS;
   if (retiredAtMs === null || file.isPinned) {
-    const isUnwanted = isOverLimit || (retiredAtMs === null && (file.fate === 'evicted' || (isOld && !file.isPinned)));
+    const isUnwanted = isOverLimit || (retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned)));
     return isUnwanted && file.isProven ? 'held elsewhere' : null;
   }
   if (isOld && !file.isKeptVersion) return 'expired';
@@ -89,19 +89,19 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
  * purge. It is then known by its path and age.
  */
 export function isPurged(
-  { fate, archivedAtMs }: Pick<ArchivedFacts, 'fate' | 'archivedAtMs'>,
+  { disposition, archivedAtMs }: Pick<ArchivedFacts, 'disposition' | 'archivedAtMs'>,
   verdict: PurgeVerdict,
 ): boolean {
-  return verdict.purged || (fate !== 'unreceived' && archivedAtMs < verdict.path_purged_at);
+  return verdict.purged || (disposition !== 'unreceived' && archivedAtMs < verdict.path_purged_at);
 }
 
 /** Reports whether the group never received the content or has lost it. Limits and thinning spare such a content. */
-export function isUnreceived({ fate, retiredAtMs }: Pick<ArchivedFacts, 'fate' | 'retiredAtMs'>): boolean {
-  return fate === 'unreceived' && retiredAtMs === 0;
+export function isUnreceived({ disposition, retiredAtMs }: Pick<ArchivedFacts, 'disposition' | 'retiredAtMs'>): boolean {
+  return disposition === 'unreceived' && retiredAtMs === 0;
 }
 
 /** Returns the space that a folder leaves free: 1 % of its disk, within bounds. */
-export function reserveOf(capacityBytes: number): number {
+export function diskReserveOf(capacityBytes: number): number {
   return Math.min(1024 * MIB, Math.max(4 * MIB, capacityBytes / 100));
 }
 
@@ -109,12 +109,12 @@ export function reserveOf(capacityBytes: number): number {
  * Returns the versions of one path that exceed the limit: first the ones that the trackers have forgotten, then the
  * least useful.
  */
-export function chooseThinned<T extends Lifetime & Standing>(versions: readonly T[], nowMs: number): T[] {
+export function chooseThinned<T extends Lifetime & RetentionStatus>(versions: readonly T[], nowMs: number): T[] {
   if (versions.length <= VERSIONS_PER_FILE_MAX) return [];
   const older = versions.toSorted((a, b) => a.untilMs - b.untilMs).slice(0, -LATEST_KEPT);
   const isKnown = ({ retiredAtMs }: T): number => Number(retiredAtMs !== 0);
-  const lifeOf = ({ fromMs, untilMs }: T): number => untilMs - fromMs;
-  older.sort((a, b) => isKnown(a) - isKnown(b) || worthOf(a, nowMs) - worthOf(b, nowMs) || lifeOf(a) - lifeOf(b));
+  const lifetimeOf = ({ fromMs, untilMs }: T): number => untilMs - fromMs;
+  older.sort((a, b) => isKnown(a) - isKnown(b) || retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || lifetimeOf(a) - lifetimeOf(b));
   return older.slice(0, versions.length - VERSIONS_PER_FILE_MAX);
 }
 
@@ -125,7 +125,7 @@ export function chooseEvicted<T extends Lifetime & { readonly sizeBytes: number 
   nowMs: number,
 ): T[] {
   if (excessBytes <= 0) return [];
-  const ordered = [...versions].sort((a, b) => worthOf(a, nowMs) - worthOf(b, nowMs) || a.untilMs - b.untilMs);
+  const ordered = [...versions].sort((a, b) => retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || a.untilMs - b.untilMs);
   let left = excessBytes;
   return ordered.filter(({ sizeBytes }) => {
     if (left <= 0) return false;

@@ -6,20 +6,20 @@ const TREE_ENTRY_BYTES = 32;
 /** The unused rest of the last block counts only if it exceeds this fraction of the content. */
 const SLACK_COUNTED = 1 / 100;
 
-export interface Sized {
+export interface ContentSize {
   readonly sizeBytes: number;
   /** The size of a bundle's tree document, which `sizeBytes` includes; 0 for a file. */
   readonly treeBytes: number;
 }
 
 /** Returns the disk usage of a stored content. Small files take whole blocks. */
-export function costOf({ sizeBytes, treeBytes }: Sized): number {
+export function diskUsageOf({ sizeBytes, treeBytes }: ContentSize): number {
   const blocks = Math.ceil(sizeBytes / BLOCK_BYTES) * BLOCK_BYTES;
   const slack = Math.floor(treeBytes / TREE_ENTRY_BYTES) * BLOCK_BYTES + blocks - sizeBytes;
   return slack > sizeBytes * SLACK_COUNTED ? sizeBytes + slack : sizeBytes;
 }
 
 /** Returns the peak disk usage during a download: a bundle is unpacked beside its packed form. */
-export function peakOf(content: Sized): number {
-  return costOf(content) + (content.treeBytes > 0 ? content.sizeBytes : 0);
+export function peakDiskUsageOf(content: ContentSize): number {
+  return diskUsageOf(content) + (content.treeBytes > 0 ? content.sizeBytes : 0);
 }

@@ -5,7 +5,7 @@ import { ancestorsOf } from './ancestors.ts';
 import type { Marks, Row, TreeView } from './entries.ts';
 
 /** A selection as a folder stores it, with the bookkeeping for `mt free`. */
-export type OwnSelection = Selection & {
+export type StoredSelection = Selection & {
   /** The paths of `skip` that `mt free` added for single files. Each is removed when its file is deleted. */
   readonly freed?: readonly string[];
   /** The freed files that a restore has taken from the group. Each is freed again if the next entry at its path has its content. */
@@ -33,7 +33,7 @@ export function isSelectedWhole(path: string, { only, skip }: Selection): boolea
 }
 
 /** Returns the selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
-export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: OwnSelection): Set<string> {
+export function anchorPathsOf({ only, skip, pinned = [], awaited = [] }: StoredSelection): Set<string> {
   const paths = new Set<string>();
   for (let path of [...only, ...skip, ...pinned, ...awaited.map((one) => one.path)])
     for (; path !== ''; path = parentOf(path)) paths.add(path);
@@ -62,14 +62,14 @@ export function markOfLeftOut({ path, base, local }: Row, view: TreeView): Marks
 }
 
 /** Returns the selection without its bookkeeping, for the control API. */
-export function shownSelection({ freed: _freed, awaited: _awaited, ...selection }: OwnSelection): Selection {
+export function shownSelection({ freed: _freed, awaited: _awaited, ...selection }: StoredSelection): Selection {
   return selection;
 }
 
 /**
  * Returns the selection with this path ('' for the top) and everything below it added. Every other file stays as it is.
  */
-export function withSelected(before: OwnSelection, path: string): OwnSelection {
+export function withSelected(before: StoredSelection, path: string): StoredSelection {
   if (path === '') return EVERYTHING;
   const rest = withoutEntriesAt(before, path);
   if (isSelected(path, rest)) return rest;
@@ -78,28 +78,28 @@ export function withSelected(before: OwnSelection, path: string): OwnSelection {
 }
 
 /** Returns the selection without this path ('' for the top) and everything below it. */
-export function withDeselected(before: OwnSelection, path: string): OwnSelection {
+export function withDeselected(before: StoredSelection, path: string): StoredSelection {
   if (path === '') return { only: [NO_PATH], skip: [] };
   const rest = withoutEntriesAt(before, path);
   return isSelected(path, rest) ? { ...rest, skip: [...rest.skip, path] } : rest;
 }
 
 /** Returns the selection without this file, for as long as the group has the file that is at this path now. */
-export function withFreedFile(before: OwnSelection, path: string): OwnSelection {
+export function withFreedFile(before: StoredSelection, path: string): StoredSelection {
   if (!isSelected(path, before)) return before;
   const after = withDeselected(before, path);
   return after.skip.includes(path) ? { ...after, freed: [...(after.freed ?? []), path] } : after;
 }
 
 /** Returns the selection without the freed files that have been deleted. */
-export function withoutDeleted(before: OwnSelection, isDeleted: (path: string) => boolean): OwnSelection {
+export function withoutDeleted(before: StoredSelection, isDeleted: (path: string) => boolean): StoredSelection {
   const { freed = [], ...selection } = before;
   const { ended = [], lasting } = Object.groupBy(freed, (path) => (isDeleted(path) ? 'ended' : 'lasting'));
   const skip = selection.skip.filter((path) => !ended.includes(path));
   return { ...selection, skip, ...(lasting && { freed: lasting }) };
 }
 
-function withoutEntriesAt(before: OwnSelection, path: string): OwnSelection {
+function withoutEntriesAt(before: StoredSelection, path: string): StoredSelection {
   const isOutside = (entry: string): boolean => entry !== path && !isBelow(entry, path);
   const outside = (entries: readonly string[] = []): string[] => entries.filter(isOutside);
   const only = outside(before.only);

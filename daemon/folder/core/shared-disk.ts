@@ -4,7 +4,7 @@
 //   a plan lacks space ──▶ the oldest spare versions are chosen ──▶ their keepers evict them ──▶ a new plan
 
 /** An archived version that may be evicted for other groups' current files. */
-export interface Spare {
+export interface SpareVersion {
   readonly retiredAtMs: number;
   readonly bytes: number;
 }
@@ -12,7 +12,7 @@ export interface Spare {
 /** What a keeper's plan must know of the other keepers on its disk. */
 export interface Neighbours {
   /** The bytes of its own spare versions that this keeper must evict for the others. */
-  readonly owedBytes: number;
+  readonly requestedBytes: number;
   /** The bytes that the others could evict for this keeper. */
   readonly spareBytes: number;
   /** Another keeper lacks current files. */
@@ -20,8 +20,8 @@ export interface Neighbours {
 }
 
 /** What the other keepers on the disk must know of a keeper's plan. */
-export interface Share {
-  readonly spare: readonly Spare[];
+export interface TenantReport {
+  readonly spare: readonly SpareVersion[];
   /** The bytes that the others must evict for this keeper. */
   readonly neededBytes: number;
   /** Current files do not fit, or are still being fetched. */
@@ -34,59 +34,59 @@ export interface Tenant {
 }
 
 export class SharedDisk {
-  readonly #shares = new Map<Tenant, Share>();
-  #debts = new Map<Tenant, number>();
+  readonly #shares = new Map<Tenant, TenantReport>();
+  #requests = new Map<Tenant, number>();
   /** The keepers whose evictions for others are under way. */
-  readonly #paying = new Set<Tenant>();
+  readonly #evicting = new Set<Tenant>();
 
   /**
    * Begins a keeper's plan, which `endPlan` must end. An eviction request is returned only once, so that no two plans
    * fulfil it.
    */
-  take(tenant: Tenant): Neighbours {
-    const owedBytes = this.#debts.get(tenant) ?? 0;
-    if (this.#debts.delete(tenant)) this.#paying.add(tenant);
+  beginPlan(tenant: Tenant): Neighbours {
+    const requestedBytes = this.#requests.get(tenant) ?? 0;
+    if (this.#requests.delete(tenant)) this.#evicting.add(tenant);
     const others = this.#othersThan(tenant).map(([, share]) => share);
     const spareBytes = others.reduce((sum, { spare }) => spare.reduce((more, { bytes }) => more + bytes, sum), 0);
-    return { owedBytes, spareBytes, areLacking: others.some(({ isLacking }) => isLacking) };
+    return { requestedBytes, spareBytes, areLacking: others.some(({ isLacking }) => isLacking) };
   }
 
   /**
    * Records a plan's needs, and requests evictions from the other keepers. Call it in the step in which the plan
    * measured the disk. While another keeper evicts, that measurement is out of date.
    */
-  ask(tenant: Tenant, share: Share): void {
+  reportPlan(tenant: Tenant, share: TenantReport): void {
     const had = this.#shares.get(tenant);
     this.#shares.set(tenant, share);
     if (share.spare.length > (had?.spare.length ?? 0)) this.#wakeLacking(tenant);
-    if (this.#paying.size > 0 || (share.neededBytes === 0 && !had?.neededBytes)) return;
+    if (this.#evicting.size > 0 || (share.neededBytes === 0 && !had?.neededBytes)) return;
     const offers = this.#othersThan(tenant).flatMap(([other, { spare }]) => spare.map((one) => ({ ...one, other })));
-    this.#debts = new Map();
+    this.#requests = new Map();
     let left = share.neededBytes;
     for (const { other, bytes } of offers.sort((a, b) => a.retiredAtMs - b.retiredAtMs)) {
       if (left <= 0) break;
-      this.#debts.set(other, (this.#debts.get(other) ?? 0) + Math.min(bytes, left));
+      this.#requests.set(other, (this.#requests.get(other) ?? 0) + Math.min(bytes, left));
       left -= bytes;
     }
-    for (const other of this.#debts.keys()) other.requestPlan();
+    for (const other of this.#requests.keys()) other.requestPlan();
   }
 
   /** Ends a plan after its evictions, and wakes the keepers that waited for them. */
-  done(tenant: Tenant): void {
-    if (this.#paying.delete(tenant)) this.#wakeLacking(tenant);
+  endPlan(tenant: Tenant): void {
+    if (this.#evicting.delete(tenant)) this.#wakeLacking(tenant);
   }
 
   leave(tenant: Tenant): void {
     this.#shares.delete(tenant);
-    this.#debts.delete(tenant);
-    this.done(tenant);
+    this.#requests.delete(tenant);
+    this.endPlan(tenant);
   }
 
   #wakeLacking(except: Tenant): void {
     for (const [other, { isLacking }] of this.#othersThan(except)) if (isLacking) other.requestPlan();
   }
 
-  #othersThan(tenant: Tenant): [Tenant, Share][] {
+  #othersThan(tenant: Tenant): [Tenant, TenantReport][] {
     return [...this.#shares].filter(([other]) => other !== tenant && other.canPlan());
   }
 }

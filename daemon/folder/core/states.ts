@@ -79,6 +79,6 @@ export const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
 /** The states that are woken by a restart or a change of the policy. */
 export const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
 /** The states in which a local change has not been reconciled yet. */
-export const UNJUDGED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
+export const UNRECONCILED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
 /** The states in which the row may have a change to publish. */
 export const UNPUBLISHED: readonly RowState[] = ['held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing'];

@@ -19,7 +19,7 @@ const CHUNK_BYTES = 1024 * 1024;
 /** Renames between two turns of the event loop. */
 const STEPS_PER_TURN = 100;
 
-export interface MoverParts {
+export interface MoverDeps {
   readonly source: RealDisk;
   readonly target: RealDisk;
   /** A free path on the target, for the file that is being copied. */
@@ -30,7 +30,7 @@ export interface MoverParts {
 export class Mover {
   /** The source's directories that have a counterpart now, parents first. */
   readonly directories: string[] = [];
-  readonly #parts: MoverParts;
+  readonly #deps: MoverDeps;
   /** Originals, with their stamps when they were copied. */
   readonly #copied = new Map<string, Stat>();
   readonly #changedDirectories = new Set<string>();
@@ -39,13 +39,13 @@ export class Mover {
   readonly #buffers = [Buffer.allocUnsafe(CHUNK_BYTES), Buffer.allocUnsafe(CHUNK_BYTES)] as const;
   #stepCount = 0;
 
-  constructor(parts: MoverParts) {
-    this.#parts = parts;
+  constructor(deps: MoverDeps) {
+    this.#deps = deps;
   }
 
   /** Reports whether the target has an entry at this path that is not a copy of the source's. Two directories merge. */
   async isInTheWay(from: string, to = from): Promise<boolean> {
-    const { source, target } = this.#parts;
+    const { source, target } = this.#deps;
     const ours = source.stat(from);
     const theirs = target.stat(to);
     if (!ours || !theirs) return false;
@@ -55,7 +55,7 @@ export class Mover {
   }
 
   makeDirectory(from: string, { mode }: Stat, to = from): void {
-    const { target } = this.#parts;
+    const { target } = this.#deps;
     if (!target.stat(to)) fs.mkdirSync(target.locate(to), { mode: mode | 0o700 });
     this.#changedDirectories.add(parentOf(to));
     this.directories.push(from);
@@ -66,7 +66,7 @@ export class Mover {
    * socket that would need a copy.
    */
   async move(from: string, to: string): Promise<void> {
-    const { source, target, signal } = this.#parts;
+    const { source, target, signal } = this.#deps;
     if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
     signal.throwIfAborted();
     const stat = source.stat(from);
@@ -87,8 +87,8 @@ export class Mover {
   }
 
   async flush(): Promise<void> {
-    await this.#parts.target.flush(this.#foundFiles, this.#changedDirectories);
-    await this.#parts.source.flush([], ['', ...this.directories]);
+    await this.#deps.target.flush(this.#foundFiles, this.#changedDirectories);
+    await this.#deps.source.flush([], ['', ...this.directories]);
     this.#foundFiles.clear();
     this.#changedDirectories.clear();
   }
@@ -98,7 +98,7 @@ export class Mover {
    * name of a hard link changes the ctime of the others.
    */
   async deleteCopied(): Promise<void> {
-    const { source, signal } = this.#parts;
+    const { source, signal } = this.#deps;
     for (const [path, before] of this.#copied) {
       if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
       signal.throwIfAborted();
@@ -111,7 +111,7 @@ export class Mover {
   /** Renames an entry into the target. @returns false if source and target are on different file systems. */
   #rename(from: string, to: string): boolean {
     try {
-      fs.renameSync(this.#parts.source.locate(from), this.#parts.target.locate(to));
+      fs.renameSync(this.#deps.source.locate(from), this.#deps.target.locate(to));
       return true;
     } catch (error) {
       if (errnoOf(error) === 'EXDEV') return false;
@@ -120,7 +120,7 @@ export class Mover {
   }
 
   async #copy(from: string, to: string, stat: Stat): Promise<void> {
-    const { source, target, temporary, signal } = this.#parts;
+    const { source, target, temporary, signal } = this.#deps;
     target.removeTree(temporary);
     try {
       await withFile(source.locate(from), READING, (input) =>
@@ -145,7 +145,7 @@ export class Mover {
   }
 
   #hasSameBytes(from: string, to: string): Promise<boolean> {
-    const { source, target, signal } = this.#parts;
+    const { source, target, signal } = this.#deps;
     return withFile(source.locate(from), READING, (first) =>
       withFile(target.locate(to), READING, async (second) => {
         const others = chunksOf(second, this.#buffers[1], signal);

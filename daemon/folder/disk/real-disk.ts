@@ -10,14 +10,14 @@ import { dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
-import { join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import { modeOfNewFileIn } from '../../../codec/system/files/default-acl.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/files/disks.ts';
 import {
-  FOR_SYNC,
+  FSYNC_OPEN_FLAGS,
   HAS_DIRECTORY_SYNC,
   isFailedFlush,
   syncDirectorySync,
@@ -31,15 +31,15 @@ import {
   type OpenFile,
   openFiles,
 } from '../../../codec/system/files/folders.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
+import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../codec/system/files/open-files.ts';
 import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
-import { serverRoomAt } from '../../../codec/system/network/own-server.ts';
+import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
 import { isLeaseRefused, listWriters, type WriterSearch } from '../../../codec/system/process/writers.ts';
-import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../base/system/directory-handle.ts';
+import { PathResolver, DirectoryHandle, type DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import { isDiskFull, isUnknownError } from '../../base/system/disk-error.ts';
-import { isLocal, mayRenumberInodes } from '../../base/system/local-disks.ts';
-import { mayBePlanted, planted } from '../../base/system/other-users.ts';
+import { isOnLocalFileSystem, mayRenumberInodes } from '../../base/system/local-disks.ts';
+import { mayBePlantedHardLink, plantedHardLinkError } from '../../base/system/other-users.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
@@ -87,8 +87,8 @@ interface Handles {
    * There are two descents, so that a step can name its source and its target, and alternating between them opens
    * nothing twice.
    */
-  readonly first: Descent;
-  readonly second: Descent;
+  readonly first: PathResolver;
+  readonly second: PathResolver;
   mounts: Set<string> | null;
   /** Caches `modeOfNewFileIn` by directory. */
   readonly newModes: Map<string, number | null>;
@@ -147,10 +147,10 @@ export class RealDisk implements Disk {
     this.release();
     const identity = this.#identity();
     if (this.#root?.path === identity.path && this.#isRootThere()) return;
-    const held = await DirectoryHandle.again(identity, identity.mode === 'send');
+    const held = await DirectoryHandle.reopen(identity, identity.mode === 'send');
     try {
       const { dev } = await held.handle.stat({ bigint: true });
-      this.#isLocal = await isLocal(held.root);
+      this.#isLocal = await isOnLocalFileSystem(held.root);
       this.otherSync = otherSyncAt(held.path);
       this.mayRenumber = await mayRenumberInodes(held.root);
       this.release();
@@ -211,7 +211,7 @@ export class RealDisk implements Disk {
       capacityBytes,
       freeBytes: free,
       blockBytes,
-      serverBytes: serverRoomAt(this.root, capacityBytes, process.env),
+      serverBytes: serverReserveAt(this.root, capacityBytes, process.env),
     };
   }
 
@@ -260,7 +260,7 @@ export class RealDisk implements Disk {
   hashBundle(path: string, tree: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     return this.#hashing.push(async () => {
       signal.throwIfAborted();
-      await using directory = await DirectoryHandle.again({ path: resolve(this.root, path), inode: null });
+      await using directory = await DirectoryHandle.reopen({ path: resolve(this.root, path), inode: null });
       const index = readTreeIndex(tree);
       const handle = new TreeSource(directory, index);
       const hashing = this.#hasher.hash({ handle, sizeBytes: index.sizeBytes, signal, onProgress: () => {} });
@@ -287,7 +287,7 @@ export class RealDisk implements Disk {
     };
     // A name that is not UTF-8 can be reached only through the listing.
     const parent = this.#descentFor(path).directory(parentOf(path));
-    visit(Buffer.from(parent), (name) => name.toString() === lastName(path));
+    visit(Buffer.from(parent), (name) => name.toString() === leafName(path));
     return found;
   }
 
@@ -310,7 +310,7 @@ export class RealDisk implements Disk {
         (this.#isLocal && (!this.hasMounts || fs.fstatSync(fd, { bigint: true }).dev === this.#root!.device)) || null
       );
     };
-    if (!CAN_HOLD) return null;
+    if (!HAS_PROC_FD) return null;
     return orNull(() => this.#withFile(path, O_RDONLY, byLease)) ?? orNull(() => this.#searchWriter(path, mayBeLate));
   }
 
@@ -319,7 +319,7 @@ export class RealDisk implements Disk {
     if (!mayBeLate || !this.#writers || atMs - this.#writers.atMs > WRITERS_AGE_MS_MAX)
       this.#writers = { search: listWriters(), atMs };
     const stats = this.#lstat(path);
-    return stats && (this.#writers.search?.(lastName(path), stats) ?? null);
+    return stats && (this.#writers.search?.(leafName(path), stats) ?? null);
   }
 
   keepsName(directory: string, name: string): boolean {
@@ -363,7 +363,7 @@ export class RealDisk implements Disk {
   }
 
   setAttributes(path: string, attributes: Attributes): void {
-    this.#withFile(path, FOR_SYNC, (fd) => applyAttributes(fd, attributes));
+    this.#withFile(path, FSYNC_OPEN_FLAGS, (fd) => applyAttributes(fd, attributes));
   }
 
   setMode(path: string, mode: number): void {
@@ -450,7 +450,7 @@ export class RealDisk implements Disk {
   }
 
   async flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener): Promise<void> {
-    const paths = [...files].map((path) => ({ path, flags: FOR_SYNC }));
+    const paths = [...files].map((path) => ({ path, flags: FSYNC_OPEN_FLAGS }));
     if (HAS_DIRECTORY_SYNC) for (const path of directories) paths.push({ path, flags: O_RDONLY });
     this.release();
     const isWhole = paths.length > FSYNCS_MAX && this.#isLocal && !this.hasMounts && !this.#hasFailedWhole;
@@ -523,7 +523,7 @@ export class RealDisk implements Disk {
     const root = this.#root;
     let fd: number | null = null;
     try {
-      fd = root && fs.openSync(root.path, AS_PLACE | O_NOFOLLOW);
+      fd = root && fs.openSync(root.path, DIRECTORY_HANDLE_FLAGS | O_NOFOLLOW);
     } catch {
       // `open` reports the cause.
     }
@@ -532,8 +532,8 @@ export class RealDisk implements Disk {
       if (fd !== null) fs.closeSync(fd);
       throw new RootChanged('the root has changed');
     }
-    const at = rootOf(fd, root!.path);
-    this.#handles = { fd, first: new Descent(at), second: new Descent(at), mounts: null, newModes: new Map() };
+    const at = pathThroughFd(fd, root!.path);
+    this.#handles = { fd, first: new PathResolver(at), second: new PathResolver(at), mounts: null, newModes: new Map() };
     // The caller might not release the handles before it awaits.
     setImmediate(() => this.release());
     return this.#handles;
@@ -547,7 +547,7 @@ export class RealDisk implements Disk {
     this.#handles?.first.close();
   }
 
-  #descentFor(path: string): Descent {
+  #descentFor(path: string): PathResolver {
     const { first, second } = this.#open();
     return path.startsWith(PRIVATE_DIRECTORY) ? second : first;
   }
@@ -578,7 +578,7 @@ export class RealDisk implements Disk {
   #requireOwn(path: string, fd: number): number {
     const stats = fs.fstatSync(fd, { bigint: true });
     if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });
-    if (stats.nlink > 1n && mayBePlanted(stats, this.#lstat(parentOf(path))!)) throw planted(path);
+    if (stats.nlink > 1n && mayBePlantedHardLink(stats, this.#lstat(parentOf(path))!)) throw plantedHardLinkError(path);
     return Number(stats.size);
   }
 

@@ -7,9 +7,9 @@ import { basename, dirname, join as joinPath, relative, sep } from 'node:path';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { join } from '../../../codec/group-path.ts';
 import { isPrivacyRefusal } from '../../../codec/system/base/errno.ts';
-import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
+import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
 import { DirectoryHandle, type DirectoryIdentity } from '../../base/system/directory-handle.ts';
-import { failAt, fileError, isUnknownError } from '../../base/system/disk-error.ts';
+import { rethrowAsFileError, fileError, isUnknownError } from '../../base/system/disk-error.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -17,7 +17,7 @@ import type { FolderRecord } from '../rules/settings.ts';
 /** Resolves `typed` to a directory, through the user's own symlinks only. @param typed absolute. @throws MtError */
 export async function requireDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
-    const directory = await DirectoryHandle.named(typed);
+    const directory = await DirectoryHandle.openUserPath(typed);
     await directory.close();
     return directory;
   } catch (error) {
@@ -36,14 +36,14 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
 /** Resolves `typed` to a writable directory, which is created if only its last name is missing. */
 export async function requireWritableDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
-    const parent = await DirectoryHandle.named(dirname(typed));
+    const parent = await DirectoryHandle.openUserPath(dirname(typed));
     // Without directory handles, only a root with mode 0700 lets directories of any mode sync below it.
-    await mkdir(parent.at(basename(typed)), CAN_HOLD ? 0o777 : 0o700).finally(() => parent.close());
+    await mkdir(parent.at(basename(typed)), HAS_PROC_FD ? 0o777 : 0o700).finally(() => parent.close());
   } catch (error) {
     if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);
   }
   const directory = await requireDirectory(typed);
-  await access(directory.path, constants.W_OK | constants.X_OK).catch(failAt(typed));
+  await access(directory.path, constants.W_OK | constants.X_OK).catch(rethrowAsFileError(typed));
   return directory;
 }
 

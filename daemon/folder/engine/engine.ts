@@ -6,9 +6,7 @@
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Hold, Waiting } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { Claim } from '../../storage/local-content/holder.ts';
 import { isOsMetadata, isSame, type Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
@@ -16,26 +14,26 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { LinkKeeping } from './archive/link-copies.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
-import { letLeave, markCorrupt, share } from './commands/marks.ts';
+import { markCorrupt, allowEviction, shareDirectory } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
 import type { Progress } from './database/progress.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
-import { Notifications } from './round/notifications.ts';
-import type { Parts } from './round/parts.ts';
-import { buildParts } from './round/parts.ts';
+import { buildParts, type Deps } from './round/parts.ts';
 import { TaskQueue } from './round/task-queue.ts';
-import type { FolderStatus } from './status.ts';
-import { statusOf } from './status.ts';
+import { type FolderStatus, folderStatusOf } from './status.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
 import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
+import type { GuardHold, WaitingEntry } from '../../../codec/control/folder-api.ts';
+import type { CopyClaim } from '../../storage/local-content/holder.ts';
+import { LinkCopier } from './archive/link-copies.ts';
+import { NotificationPacer } from './round/notifications.ts';
 
 export { checkDatabase } from './database/folder-db.ts';
 export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
@@ -54,11 +52,11 @@ export class Engine {
   /** Called after each round that did not fail. */
   onRound: () => void = () => {};
   readonly #space: Workspace;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #loop: Loop;
   readonly #tasks: TaskQueue;
   readonly #maintenance: Maintenance;
-  readonly #notifications: Notifications;
+  readonly #notifications: NotificationPacer;
   readonly #keeper: Keeper;
   readonly #importer: Importer;
   readonly #move: MoveRunner;
@@ -69,16 +67,16 @@ export class Engine {
   /** Creates the engine, and starts its first round. */
   constructor(settings: FolderSettings, ports: EnginePorts) {
     this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
-    this.#parts = buildParts(this.#space);
-    this.#loop = new Loop(this.#parts);
+    this.#deps = buildParts(this.#space);
+    this.#loop = new Loop(this.#deps);
     this.#tasks = new TaskQueue(this.#loop, () => this.#round());
     this.#maintenance = new Maintenance(this.#loop);
-    this.#notifications = new Notifications(ports.clock, (revision) => this.#onRevision(revision));
+    this.#notifications = new NotificationPacer(ports.clock, (revision) => this.#onRevision(revision));
     this.#importer = new Importer(this.#loop);
     this.#move = new MoveRunner(this.#loop, this.#tasks, (error) => this.#onFailure(error));
-    this.#keeper = new Keeper(this.#parts, this.#tasks, () => this.isMoving);
-    this.view = new FolderView(this.#parts);
-    this.edits = new Edits(this.#parts, this.#tasks, () => this.isMoving);
+    this.#keeper = new Keeper(this.#deps, this.#tasks, () => this.isMoving);
+    this.view = new FolderView(this.#deps);
+    this.edits = new Edits(this.#deps, this.#tasks, () => this.isMoving);
     this.wake();
   }
 
@@ -117,9 +115,9 @@ export class Engine {
    * @param probe the result of a fresh tracker query: the group's revision, or the error.
    */
   status(probe: number | MtError): FolderStatus {
-    const isPlanning = this.#keeper.isBusy || this.#parts.budget.isAwaitingCollection;
+    const isPlanning = this.#keeper.isBusy || this.#deps.budget.isAwaitingCollection;
     const isWorking = this.#tasks.hasWork || this.isMoving || isPlanning || !this.#loop.isSettled;
-    return statusOf(this.#parts, { probe, isWorking, keeper: this.#keeper });
+    return folderStatusOf(this.#deps, { probe, isWorking, keeper: this.#keeper });
   }
 
   /** Resolves after the next round or the next notification from the trackers, and at the latest after `withinMs`. */
@@ -142,10 +140,10 @@ export class Engine {
 
   /** Handles a watcher's event. @param isDeep everything below the path may have changed too. */
   onDiskEvent(diskPath: string, isDeep: boolean): void {
-    this.#parts.scanner.notify(diskPath, isDeep);
+    this.#deps.scanner.notify(diskPath, isDeep);
     this.#maintenance.onEvent(diskPath);
     // A folder that has failed waits for its tick, since each attempt starts with a full scan.
-    if (!this.#space.failure) this.#tasks.wakeAt(this.#parts.scanner.bursts.dueMs);
+    if (!this.#space.failure) this.#tasks.wakeAt(this.#deps.scanner.bursts.dueMs);
   }
 
   /** Handles an event of `watch_tree`. */
@@ -161,13 +159,13 @@ export class Engine {
   #onRevision(revision: number): void {
     if (this.signal.aborted) return;
     const isChanged = revision !== this.#space.db.progress.revision;
-    if (isChanged) this.#parts.committer.isFeedCurrent = false;
+    if (isChanged) this.#deps.committer.isFeedCurrent = false;
     if (isChanged || !this.#loop.isSettled) this.wake();
   }
 
   /** Handles a gap in the trackers' notifications, which may have hidden the end of the membership too. */
   onGap(): void {
-    this.#parts.committer.isFeedCurrent = false;
+    this.#deps.committer.isFeedCurrent = false;
     this.#maintenance.onGap();
     this.wake();
   }
@@ -180,7 +178,7 @@ export class Engine {
   /** Requests the import of a single share that is now served from inside the folder. */
   onShared(): void {
     // The trackers' notification may come later. Until then the file would seem to be missing from the group.
-    this.#parts.committer.isFeedCurrent = false;
+    this.#deps.committer.isFeedCurrent = false;
     this.#importer.request();
     this.wake();
   }
@@ -235,9 +233,9 @@ export class Engine {
    */
   rescan(): Promise<number> {
     return this.#tasks.change(() => {
-      if (this.#space.fullScan.isRunning) this.#parts.scanner.request('', true);
-      this.#maintenance.hurry();
-      this.#keeper.hurry();
+      if (this.#space.fullScan.isRunning) this.#deps.scanner.request('', true);
+      this.#maintenance.expedite();
+      this.#keeper.expedite();
       return this.#space.fullScanCount;
     });
   }
@@ -245,10 +243,10 @@ export class Engine {
   /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
   refresh(path: string): Promise<void> {
     return this.#tasks.change(async () => {
-      this.#parts.scanner.request(path, true);
+      this.#deps.scanner.request(path, true);
       // A round would read only one step of the whole folder.
       if (path === '') await this.#loop.scanPending();
-      this.#parts.committer.isFeedCurrent = false;
+      this.#deps.committer.isFeedCurrent = false;
     });
   }
 
@@ -263,7 +261,7 @@ export class Engine {
   /** Scans the folder. @returns whether the user has changed anything in an arrived folder, published or not. */
   hasLocalChanges(): Promise<boolean> {
     return this.#tasks.change(async () => {
-      const { scanner } = this.#parts;
+      const { scanner } = this.#deps;
       if (this.#space.db.progress.hasPublished) return true;
       scanner.request('', true);
       await this.#loop.scanPending();
@@ -282,7 +280,7 @@ export class Engine {
 
   /** Rechecks the files with this content, after one did not match `view.holdings`. */
   reportChanged(hash: string): void {
-    const { holdings, scanner, archive } = this.#parts;
+    const { holdings, scanner, archive } = this.#deps;
     for (const { path } of holdings.find(hash)) {
       if (path !== null) scanner.request(path);
       else this.#tasks.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
@@ -294,13 +292,13 @@ export class Engine {
    * Checks these copies, as fresh proof for another daemon. The result is empty if the folder confirms nothing at
    * present.
    */
-  confirm(copies: readonly Claim[]): boolean[] {
-    return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
+  confirm(copies: readonly CopyClaim[]): boolean[] {
+    return this.signal.aborted ? [] : this.#deps.holdings.confirm(copies);
   }
 
   /** Begins to copy a fixed link's files to the archive. */
-  keepForLink(id: string, bytesMax: number): LinkKeeping {
-    return new LinkKeeping(this.#parts, { id, bytesMax }, (work) => this.#tasks.change(work));
+  keepForLink(id: string, bytesMax: number): LinkCopier {
+    return new LinkCopier(this.#deps, { id, bytesMax }, (work) => this.#tasks.change(work));
   }
 
   /**
@@ -324,16 +322,16 @@ export class Engine {
   }
 
   /** Allows the eviction of these paths, which `mt free` has deselected. */
-  letLeave(paths: readonly string[]): Promise<void> {
+  allowEviction(paths: readonly string[]): Promise<void> {
     return this.#tasks.change(() => {
-      for (const path of paths) letLeave(this.#space, path);
-      this.#maintenance.hurryCollection();
+      for (const path of paths) allowEviction(this.#space, path);
+      this.#maintenance.expediteCollection();
     });
   }
 
   /** Scans a directory, and shares it again if its sharing was stopped. @returns whether the group does not have it. */
   share(path: string): Promise<boolean> {
-    return this.#tasks.change(() => share(this.#parts, path));
+    return this.#tasks.change(() => shareDirectory(this.#deps, path));
   }
 
   /**
@@ -342,20 +340,20 @@ export class Engine {
    * @returns false if the file has a new stamp.
    */
   markCorrupt(row: Row, manifest: Uint8Array | null): Promise<boolean> {
-    return this.#tasks.change(() => markCorrupt(this.#parts, row, manifest));
+    return this.#tasks.change(() => markCorrupt(this.#deps, row, manifest));
   }
 
   /**
    * Turns the guard on or off, or confirms or undoes the held changes.
    * @returns the hold that the action has resolved, and the files that an undo moves to the archive.
    */
-  guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: Hold | null; archived: string[] }> {
-    const { guard } = this.#parts;
+  guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: GuardHold | null; archived: string[] }> {
+    const { guard } = this.#deps;
     return this.#tasks.change(async () => {
       const isAnswer = action === 'confirm' || action === 'undo';
       if (isAnswer && this.#space.fullScan.isRunning) await this.#loop.scanPending();
       const { hold } = guard;
-      if (action === 'on' || action === 'off') guard.turn(action === 'on');
+      if (action === 'on' || action === 'off') guard.setEnabled(action === 'on');
       if (action === 'confirm' && hold) await guard.confirm();
       const archived = action === 'undo' && guard.isUndoable ? await guard.undo() : [];
       return { released: action === 'on' ? null : hold, archived };
@@ -363,10 +361,10 @@ export class Engine {
   }
 
   /** Publishes the entries that wait for confirmation, or only these. @returns those entries. */
-  confirmWaiting(only?: readonly Waiting[]): Promise<Waiting[]> {
+  confirmWaiting(only?: readonly WaitingEntry[]): Promise<WaitingEntry[]> {
     return this.#tasks.change(() => {
       const released = this.#space.confirmations.confirm(only);
-      for (const { path, cause } of released) if (cause === 'uncovered') this.#parts.scanner.request(path, true);
+      for (const { path, cause } of released) if (cause === 'uncovered') this.#deps.scanner.request(path, true);
       return released;
     });
   }
@@ -380,7 +378,7 @@ export class Engine {
     return this.#tasks.change(() => {
       const { progress } = this.#space.db;
       progress.typedLifts = [...new Set([...(progress.typedLifts ?? []), ...rules])];
-      this.#parts.committer.isFeedCurrent = false;
+      this.#deps.committer.isFeedCurrent = false;
     });
   }
 
@@ -425,14 +423,14 @@ export class Engine {
       if (this.#move.hasFailed && epoch !== null) await this.#maintenance.reportFailure().catch(() => {});
       return this.#move.start();
     }
-    if (epoch !== null && epoch !== space.db.progress.epoch) this.#parts.committer.isFeedCurrent = false;
+    if (epoch !== null && epoch !== space.db.progress.epoch) this.#deps.committer.isFeedCurrent = false;
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
       await this.#importer.run();
       // After a failure, another round reports the recovery to the trackers.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
-      this.#tasks.wakeAt(Math.min(this.#parts.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
+      this.#tasks.wakeAt(Math.min(this.#deps.scanner.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {

@@ -5,7 +5,7 @@ import { MtError } from '../../../codec/errors.ts';
 import type { Row } from '../core/entries.ts';
 import type { RowState } from '../core/states.ts';
 import { PENDING } from '../core/states.ts';
-import { decodeRow, keyOf, READ_COLUMNS, type Stored } from './database/row-codec.ts';
+import { decodeRow, keyOf, READ_COLUMNS, type StoredRow } from './database/row-codec.ts';
 import type { Workspace } from './workspace/workspace.ts';
 
 /** Rows that are read between two turns of the event loop. */
@@ -45,7 +45,7 @@ export async function findRows(
       const keys = page.all({ state, parent, name }) as [string, string][];
       for (const key of keys) {
         const path = key[0] === '' ? key[1] : `${key[0]}/${key[1]}`;
-        if (matches(path)) rows.set(path, decodeRow(one.get(keyOf(path)) as Stored));
+        if (matches(path)) rows.set(path, decodeRow(one.get(keyOf(path)) as StoredRow));
       }
       if (keys.length < PAGE_ROWS) break;
       [parent, name] = keys.at(-1)!;

@@ -5,7 +5,7 @@
 import { hostname, userInfo } from 'node:os';
 import type { Logger } from 'pino';
 import { nullOn } from '../../../codec/errors.ts';
-import { lastName } from '../../../codec/group-path.ts';
+import { leafName } from '../../../codec/group-path.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
 import { LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
@@ -52,7 +52,7 @@ export class OfficeLocks {
   }
 
   onEvent(diskPath: string): void {
-    if (this.#isEnabled() && isLockFile(lastName(diskPath))) this.#lockFiles.add(diskPath.normalize());
+    if (this.#isEnabled() && isLockFile(leafName(diskPath))) this.#lockFiles.add(diskPath.normalize());
   }
 
   /** Takes, renews and releases locks in the background. A failure is tried again at the next call. */
@@ -161,7 +161,7 @@ export class OfficeLocks {
   #isOwn(lockFile: string): boolean {
     const isOwn = (): boolean => {
       const text = Buffer.from(this.#engine.view.readHead(lockFile, LOCK_FILE_BYTES_MAX)).toString();
-      return isLockOf(lastName(lockFile), text, { account: userInfo().username, host: hostname() });
+      return isLockOf(leafName(lockFile), text, { account: userInfo().username, host: hostname() });
     };
     return orNull(isOwn) ?? false;
   }

@@ -1,6 +1,6 @@
 // The folder's part of `mt lock` and `mt unlock`: waits until one file is in sync with the group.
 
-import { reasonIn } from '../../../codec/causes/causes.ts';
+import { pickReason } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { needsPerson } from '../core/entries.ts';
 import type { Engine } from '../engine/engine.ts';
@@ -35,7 +35,7 @@ export async function syncFile(
     const isUnedited = local?.kind !== 'unsettled' && local?.content === base?.local.content;
     if (isUnedited && (goal === 'published' || (local && local.content === remote?.content))) return local !== null;
     if (engine.record.isPaused) throw new MtError('NEEDS_ATTENTION', 'the folder is paused', details);
-    if (state === 'problem' && needsPerson(problem!)) throw new MtError('NEEDS_ATTENTION', reasonIn(problem!), details);
+    if (state === 'problem' && needsPerson(problem!)) throw new MtError('NEEDS_ATTENTION', pickReason(problem!), details);
   }
 }
 

@@ -8,7 +8,7 @@ export interface Clock {
   /** Unix ms, to compare with the times of files. */
   wallMs(): number;
   /** Returns Unix ms by a clock that is certainly not ahead. Only this clock expires anything. */
-  surelyMs(): number;
+  lowerBoundMs(): number;
   monotonicMs(): number;
   /** Reports whether the engine has run long enough that it should let other work run. */
   isSliceOver(): boolean;

@@ -9,7 +9,7 @@ import type { Content } from '../core/keeper-plan.ts';
 export const PAUSE_MS_PER_VERSION = 0.2;
 
 /** One version of a file, with its numbers of copies. */
-export interface Listed extends Omit<Content, 'here'> {
+export interface ListedVersion extends Omit<Content, 'here'> {
   /** The manifest hash in hex. */
   readonly hash: string;
   readonly keepersOnline: number;
@@ -23,7 +23,7 @@ export interface FolderTrackers {
   /** Returns the cluster's id; null while no tracker is connected. */
   epoch(): string | null;
   /** Lists the versions of the group's files in pages. A version that no daemon has in full is not listed. */
-  listVersions(): AsyncIterable<Listed[]>;
+  listVersions(): AsyncIterable<ListedVersion[]>;
   changes(position: {
     since: number;
     after: string | null;

@@ -1,7 +1,7 @@
 // Runs a rewind: reads the differences, plans, and sends the reverts in batches. It touches no disk, since folders follow the group's tree.
 // It keeps no state either: a second run finds the differences that are left.
 
-import type { Rewound } from '../../../codec/control/rewind-api.ts';
+import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import type { Difference, Moment } from '../../../codec/tracker/rewind-rpc.ts';
@@ -26,13 +26,13 @@ type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: num
 export interface RewindTrackers extends Reverter {
   resolve(
     moment: Moment,
-  ): Promise<Pick<Rewound, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
+  ): Promise<Pick<RewindResult, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
   differences(
     scope: Scope & { after: string | null },
   ): Promise<{ differences: readonly Difference[]; next: string | null }>;
 }
 
-export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<Rewound> {
+export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<RewindResult> {
   const { revision, current, by_entry, history_since = null } = await trackers.resolve(request.to);
   const { path, by, until } = request;
   const scope = { path, by, revision, until: until ?? current, ...(by_entry && { by_entry }) };

@@ -2,7 +2,7 @@
 
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { join, parentOf } from '../../../codec/group-path.ts';
-import { decodeText, LINE_BREAK, withoutMark } from '../../../codec/text/typed-text.ts';
+import { decodeText, LINE_BREAK, stripBom } from '../../../codec/text/typed-text.ts';
 import { Matcher } from './matcher.ts';
 
 export const GITIGNORE = '.gitignore';
@@ -46,7 +46,7 @@ const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
 export function parseGitignore(bytes: Uint8Array, ignoresCase = false): string[] {
   const isLong = bytes.length > GITIGNORE_BYTES_MAX;
   const text = decodeText(Buffer.from(bytes.subarray(0, GITIGNORE_BYTES_MAX)));
-  const lines = text.normalize().split(LINE_BREAK).map(withoutMark);
+  const lines = text.normalize().split(LINE_BREAK).map(stripBom);
   // A line that was cut short may match more than the whole one.
   if (isLong) lines.pop();
   const patterns = lines.filter((line) => line.trim() !== '' && !line.startsWith('#') && !line.includes('\0'));
@@ -89,7 +89,7 @@ export function gitignoreRuleOf(lookup: GitignoreLookup, path: string, isDirecto
     if (!matchers.has(patterns)) matchers.set(patterns, new Matcher(patterns, patterns.includes(IGNORE_CASE_LINE)));
     const verdict = matchers
       .get(patterns)!
-      .judge(directory === '' ? path : path.slice(directory.length + 1), isDirectory);
+      .match(directory === '' ? path : path.slice(directory.length + 1), isDirectory);
     if (verdict !== null) return verdict === false ? null : describeLine(directory, verdict);
   }
   return null;

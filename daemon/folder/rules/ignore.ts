@@ -1,13 +1,13 @@
 // Ignore rules: the fixed ones, the defaults, those of .gitignore files, the group's and this computer's. docs/folder-rules.md says which
 // overrides which.
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
-import { isBelow, lastName } from '../../../codec/group-path.ts';
+import { isBelow, leafName } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { MESSAGES } from '../core/messages.ts';
 import type { Mode } from '../core/steps.ts';
 import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
 import { type KeptRules, patternsOf } from './kept-rules.ts';
-import { firstOfLevels, Matcher, type Verdict } from './matcher.ts';
+import { firstOfLevels, Matcher, type MatchResult } from './matcher.ts';
 import { isPathRule, matches, reachesInto } from './path-rules.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
@@ -72,7 +72,7 @@ export interface RuleSources {
 }
 
 /** A rule that matches a path. The source decides who can lift it. */
-export interface Match {
+export interface RuleMatch {
   /** `group` includes the default for hidden files. `built-in`: a folder's boundary, or a default for temporary and system files. */
   readonly source: 'local' | 'group' | 'gitignore' | 'built-in' | 'symlink';
   readonly rule: string;
@@ -93,11 +93,11 @@ export class IgnoreRules {
   readonly #hidden: Matcher;
   readonly #group: Matcher;
   readonly #local: Matcher;
-  readonly #pathRules: readonly Match[];
+  readonly #pathRules: readonly RuleMatch[];
   readonly #kept: readonly Matcher[];
   readonly #hasCustom: boolean;
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
-  readonly #directories = new Map<string, Verdict>();
+  readonly #directories = new Map<string, MatchResult>();
 
   constructor(given: RuleSources) {
     const sources = given.isStore ? { ...given, group: [], kept: [] } : given;
@@ -152,7 +152,7 @@ export class IgnoreRules {
     const lookup = this.usesGitignore ? gitignores : undefined;
     if (!this.#hasCustom && !lookup && !this.#mayMatchDefault.test(path)) return null;
     return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
-      const verdict = isLevelDirectory ? this.#judgeDirectory(level) : this.#judge(level, false);
+      const verdict = isLevelDirectory ? this.#matchDirectory(level) : this.#match(level, false);
       // Any member may edit a .gitignore, so its `!` lines override no rule from elsewhere.
       if (verdict === null && lookup) return gitignoreRuleOf(lookup, level, isLevelDirectory);
       return verdict || null;
@@ -163,14 +163,14 @@ export class IgnoreRules {
    * Returns the rules that ignore the path's last level: the deciding one of each source, and every path rule, since a
    * rename can lose those.
    */
-  matchesAt(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): Match[] {
+  matchesAt(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): RuleMatch[] {
     const mayBeDefault = this.#mayMatchDefault.test(path);
-    const builtIn = this.#boundaryOf(path, isDirectory) ?? (mayBeDefault && this.#junk.judge(path, isDirectory));
-    const local = this.#judgeLocally(path, isDirectory);
-    const hidden = mayBeDefault && !builtIn && this.#hidden.judge(path, isDirectory);
-    const group = local !== false && (this.#group.judge(path, isDirectory) ?? hidden);
-    const found: Match[] = [];
-    const add = (source: Match['source'], rule: Verdict | undefined): void => {
+    const builtIn = this.#boundaryOf(path, isDirectory) ?? (mayBeDefault && this.#junk.match(path, isDirectory));
+    const local = this.#matchLocally(path, isDirectory);
+    const hidden = mayBeDefault && !builtIn && this.#hidden.match(path, isDirectory);
+    const group = local !== false && (this.#group.match(path, isDirectory) ?? hidden);
+    const found: RuleMatch[] = [];
+    const add = (source: RuleMatch['source'], rule: MatchResult | undefined): void => {
       if (!rule) return;
       found.push({ source, rule });
       for (const other of this.#pathRules)
@@ -186,7 +186,7 @@ export class IgnoreRules {
   /** Returns the .gitignore line that ignores the path's last level, unless a `!` rule overrides it. */
   gitignoreRuleAt(path: string, isDirectory: boolean, gitignores: GitignoreLookup): string | null {
     const rule = this.usesGitignore ? gitignoreRuleOf(gitignores, path, isDirectory) : null;
-    return rule && this.#local.judge(path, isDirectory) !== false && this.#group.judge(path, isDirectory) !== false
+    return rule && this.#local.match(path, isDirectory) !== false && this.#group.match(path, isDirectory) !== false
       ? rule
       : null;
   }
@@ -195,7 +195,7 @@ export class IgnoreRules {
    * Returns the path rules that may match below a directory. With one such as `build/**`, nothing that is moved out of
    * `build` would ever sync.
    */
-  reachingInto(directory: string): Match[] {
+  reachingInto(directory: string): RuleMatch[] {
     return this.#pathRules.filter(({ rule }) => reachesInto(rule, directory) && !matches(rule, directory, true));
   }
 
@@ -208,28 +208,28 @@ export class IgnoreRules {
     return nested.some(isWithin) ? 'another synced, kept or watched directory' : null;
   }
 
-  #judgeDirectory(path: string): Verdict {
+  #matchDirectory(path: string): MatchResult {
     if (this.#directories.size >= CACHED_DIRECTORIES_MAX) this.#directories.clear();
-    if (!this.#directories.has(path)) this.#directories.set(path, this.#judge(path, true));
+    if (!this.#directories.has(path)) this.#directories.set(path, this.#match(path, true));
     return this.#directories.get(path)!;
   }
 
-  #judgeLocally(path: string, isDirectory: boolean): Verdict {
-    let verdict = this.#local.judge(path, isDirectory);
-    for (const list of this.#kept) verdict ??= list.judge(path, isDirectory) || null;
+  #matchLocally(path: string, isDirectory: boolean): MatchResult {
+    let verdict = this.#local.match(path, isDirectory);
+    for (const list of this.#kept) verdict ??= list.match(path, isDirectory) || null;
     return verdict;
   }
 
-  #judge(path: string, isDirectory: boolean): Verdict {
-    const custom = this.#judgeLocally(path, isDirectory) ?? this.#group.judge(path, isDirectory);
+  #match(path: string, isDirectory: boolean): MatchResult {
+    const custom = this.#matchLocally(path, isDirectory) ?? this.#group.match(path, isDirectory);
     if (!this.#mayMatchDefault.test(path)) return custom;
-    return this.#junk.judge(path, isDirectory) || (custom ?? this.#hidden.judge(path, isDirectory));
+    return this.#junk.match(path, isDirectory) || (custom ?? this.#hidden.match(path, isDirectory));
   }
 }
 
 /** Reports whether programs give this name to a file that they are still writing. */
 export function isTemporaryName(name: string): boolean {
-  return new Matcher([...UNFINISHED, ...EDITORS]).judge(name, false) !== null;
+  return new Matcher([...UNFINISHED, ...EDITORS]).match(name, false) !== null;
 }
 
 let junkMatcher: Matcher | undefined;
@@ -237,7 +237,7 @@ let junkMatcher: Matcher | undefined;
 /** Reports whether a default rule for temporary and system files matches the name. A keeper has no such rules. */
 export function isJunkName(name: string, isDirectory: boolean): boolean {
   junkMatcher ??= new Matcher(JUNK);
-  return Boolean(junkMatcher.judge(name, isDirectory));
+  return Boolean(junkMatcher.match(name, isDirectory));
 }
 
 /** Reports whether this default rule is for files that a program keeps while it works. */
@@ -256,7 +256,7 @@ export function isOsMetadataRule(rule: string): boolean {
  */
 function isExceptionTo(defaults: readonly string[], pattern: string): boolean {
   if (!pattern.startsWith('!')) return false;
-  const name = lastName(pattern.slice(1).replace(/\/$/, ''));
+  const name = leafName(pattern.slice(1).replace(/\/$/, ''));
   return !/[*?[]/.test(name.replaceAll(/\\./g, '')) || (name !== pattern.slice(1) && defaults.includes(name));
 }
 

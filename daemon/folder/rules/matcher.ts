@@ -7,7 +7,7 @@ import { getOrInsert } from '../../../codec/maps.ts';
 const CACHED_PATHS_MAX = 1_000;
 
 /** The pattern that ignores the path. false: a `!` pattern includes it. null: no pattern matches. */
-export type Verdict = string | false | null;
+export type MatchResult = string | false | null;
 
 export class Matcher {
   readonly #patterns: readonly string[];
@@ -17,14 +17,14 @@ export class Matcher {
   #compiled: Ignore | null = null;
   #cachedCount = 0;
   /** Caches the last result, because the scanner matches an ignored path again when it marks it. */
-  #latest: { readonly path: string; readonly isDirectory: boolean; readonly verdict: Verdict } | null = null;
+  #latest: { readonly path: string; readonly isDirectory: boolean; readonly verdict: MatchResult } | null = null;
 
   constructor(patterns: readonly string[], ignoresCase = false) {
     this.#ignoresCase = ignoresCase;
     this.#patterns = patterns;
   }
 
-  judge(path: string, isDirectory: boolean): Verdict {
+  match(path: string, isDirectory: boolean): MatchResult {
     if (this.#patterns.length === 0) return null;
     if (this.#latest?.path === path && this.#latest.isDirectory === isDirectory) return this.#latest.verdict;
     if (++this.#cachedCount % CACHED_PATHS_MAX === 0) this.#byDepth.clear();
@@ -50,7 +50,7 @@ export class Matcher {
 export function patternMatcher(pattern: string): (path: string, isDirectory: boolean) => boolean {
   const matcher = new Matcher([pattern]);
   return (path, isDirectory) =>
-    firstOfLevels(path, isDirectory, (...level) => matcher.judge(...level) || null) !== null;
+    firstOfLevels(path, isDirectory, (...level) => matcher.match(...level) || null) !== null;
 }
 
 /** Returns the first result for the path's ancestors, outermost first, and then for the path. */

@@ -13,7 +13,7 @@ export function isPathRule(pattern: string): boolean {
 /** Tests a path's last level against one pattern. */
 export function matches(pattern: string, path: string, isDirectory: boolean): boolean {
   if (matchers.size >= CACHED_PATTERNS_MAX) matchers.clear();
-  return Boolean(getOrInsert(matchers, pattern, () => new Matcher([pattern])).judge(path, isDirectory));
+  return Boolean(getOrInsert(matchers, pattern, () => new Matcher([pattern])).match(path, isDirectory));
 }
 
 /** Reports whether the pattern may match below the directory, because of that directory's path. */

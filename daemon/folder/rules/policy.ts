@@ -1,7 +1,7 @@
 // Combines a folder's settings with its group's into the policy by which the reconciler decides.
 
 import { because } from '../../../codec/causes/causes.ts';
-import { lastName, parentOf } from '../../../codec/group-path.ts';
+import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { isOsMetadata, isSame, type Remote, type Row } from '../core/entries.ts';
@@ -47,11 +47,11 @@ export function policyOf(
   const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
   // A .gitignore is needed wherever a part of its directory is.
   const selects = (path: string): boolean =>
-    rules.usesGitignore && lastName(path) === GITIGNORE
+    rules.usesGitignore && leafName(path) === GITIGNORE
       ? path === GITIGNORE || isSelected(parentOf(path), selection)
       : isSelected(path, selection);
   const coversLocalEntry = ({ path }: Row): boolean => {
-    if (mode !== 'two-way' || !rules.usesGitignore || lastName(path) !== GITIGNORE) return false;
+    if (mode !== 'two-way' || !rules.usesGitignore || leafName(path) !== GITIGNORE) return false;
     for (const row of below(parentOf(path))) if (row.path !== path && staysUnselected(row)) return true;
     return false;
   };
@@ -68,7 +68,7 @@ export function policyOf(
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
     // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
     mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
-    nameProblem: (path) => (isRefusedName(lastName(path)) ? because('windows_name') : null),
+    nameProblem: (path) => (isRefusedName(leafName(path)) ? because('windows_name') : null),
   };
 }
 

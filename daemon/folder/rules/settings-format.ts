@@ -1,10 +1,10 @@
 // The JSON keys under which a folder's settings are stored in the daemon's database. A released key never changes.
 
 import { storedFormat } from '../../../codec/stored-format.ts';
-import type { OwnSelection } from '../core/selection.ts';
+import type { StoredSelection } from '../core/selection.ts';
 import type { FolderRecord } from './settings.ts';
 
-export const SELECTION_FORMAT = storedFormat<OwnSelection>({
+export const SELECTION_FORMAT = storedFormat<StoredSelection>({
   only: 'only',
   skip: 'skip',
   pinned: 'pinned',

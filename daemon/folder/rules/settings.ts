@@ -1,7 +1,7 @@
 // What a user has chosen for one folder.
 
 import type { KeepOptions } from '../core/keeper-plan.ts';
-import type { OwnSelection } from '../core/selection.ts';
+import type { StoredSelection } from '../core/selection.ts';
 import type { Mode } from '../core/steps.ts';
 
 /** The directory that a folder is leaving. */
@@ -25,7 +25,7 @@ export interface FolderRecord {
   /** False after unsync, unkeep or unwatch: the folder keeps its base and only seeds. */
   readonly isActive: boolean;
   readonly isPaused: boolean;
-  readonly selection: OwnSelection;
+  readonly selection: StoredSelection;
   readonly localRules: readonly string[];
   /** False: a watch with --no-subdirectories. */
   readonly isDeep: boolean;

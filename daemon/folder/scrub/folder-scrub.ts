@@ -7,13 +7,13 @@ import type { Logger } from 'pino';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Pace, PieceChecker } from '../../transfers/shares/integrity/check-pieces.ts';
+import type { Throttle, PieceChecker } from '../../transfers/shares/integrity/check-pieces.ts';
 import { isDue, type ScrubSettings } from '../../transfers/shares/integrity/scrub-plan.ts';
 import {
   CURSOR_MS,
-  type Damage,
+  type DamageCounters,
   type DueFile,
-  type Scrubbed,
+  type ScrubResult,
   type ScrubCall,
   type ScrubSource,
   type ScrubStatus,
@@ -33,14 +33,14 @@ const PAGE_ROWS = 200;
 /** The times of this many files that were scrubbed on request are remembered. */
 const REQUESTED_MAX = 1_000;
 
-interface FolderScrubParts {
+interface FolderScrubDeps {
   readonly folders: Folders;
   readonly checker: PieceChecker;
   readonly log: Logger;
 }
 
 export class FolderScrub implements ScrubSource {
-  readonly #parts: FolderScrubParts;
+  readonly #deps: FolderScrubDeps;
   /** Folders whose pass is to start over. */
   readonly #asked = new WeakSet<Folder>();
   /** By `keyOf`: damaged files until they are repaired, and the Unix ms of checks on request. */
@@ -49,15 +49,15 @@ export class FolderScrub implements ScrubSource {
   readonly #counters = { pieces_damaged: 0, pieces_repaired: 0 };
   #due: AsyncGenerator<DueFile> | null = null;
 
-  constructor(parts: FolderScrubParts) {
-    this.#parts = parts;
+  constructor(deps: FolderScrubDeps) {
+    this.#deps = deps;
   }
 
   /** Scrubs a file now, in every folder that has it. */
-  async scrubNow(ref: FileRef, call: ScrubCall): Promise<Scrubbed | null> {
+  async scrubNow(ref: FileRef, call: ScrubCall): Promise<ScrubResult | null> {
     const deadlineMs = performance.now() + EDIT_MS_MAX;
     for (;;) {
-      const files = this.#parts.folders.files.named(ref);
+      const files = this.#deps.folders.files.named(ref);
       const found = await this.#scrubEach(files, call);
       if (found || files.length === 0) return found;
       // An edit in a folder is not damage. Once it is published, that version is checked.
@@ -68,11 +68,11 @@ export class FolderScrub implements ScrubSource {
     }
   }
 
-  askForAll(): void {
-    for (const folder of this.#parts.folders.all) this.#asked.add(folder);
+  requestFullScrub(): void {
+    for (const folder of this.#deps.folders.all) this.#asked.add(folder);
   }
 
-  damage(): Damage {
+  damage(): DamageCounters {
     let repairing = 0;
     for (const [key, { folder, row, pieces }] of this.#damaged) {
       const now = folder.signal.aborted ? null : folder.view.rows.get(row.path);
@@ -86,7 +86,7 @@ export class FolderScrub implements ScrubSource {
 
   async rows(): Promise<ScrubStatus['shares']> {
     const shares: ScrubStatus['shares'] = [];
-    for (const folder of this.#parts.folders.all) {
+    for (const folder of this.#deps.folders.all) {
       const { rows: trees, clock } = folder.view;
       for (let page: Row[] = [], after = ''; !folder.signal.aborted; after = page.at(-1)!.path) {
         page = trees.after(after, PAGE_ROWS);
@@ -117,8 +117,8 @@ export class FolderScrub implements ScrubSource {
    * Scrubs the unchanged ones among these files.
    * @returns the worst result; null if no file is as its folder last synced it.
    */
-  async #scrubEach(files: readonly FolderFile[], call: ScrubCall): Promise<Scrubbed | null> {
-    let worst: Scrubbed | null = null;
+  async #scrubEach(files: readonly FolderFile[], call: ScrubCall): Promise<ScrubResult | null> {
+    let worst: ScrubResult | null = null;
     for (const file of files.filter(({ row }) => isIntact(row))) {
       const found = await this.#scrub(file, call).catch((error: unknown) => {
         throw explainFailure(error, file.folder.record);
@@ -131,11 +131,11 @@ export class FolderScrub implements ScrubSource {
   }
 
   async *#passes(settings: ScrubSettings): AsyncGenerator<DueFile> {
-    for (const folder of this.#parts.folders.all) {
+    for (const folder of this.#deps.folders.all) {
       try {
         yield* this.#pass(folder, settings);
       } catch (error) {
-        this.#parts.log.debug({ err: error, group: folder.record.groupId }, "a folder's scrub was interrupted");
+        this.#deps.log.debug({ err: error, group: folder.record.groupId }, "a folder's scrub was interrupted");
       }
     }
   }
@@ -174,7 +174,7 @@ export class FolderScrub implements ScrubSource {
   #dueFile(file: FolderFile): DueFile {
     const { folder, row } = file;
     const scrub = (call: ScrubCall) => {
-      const pace: Pace = async (bytes) => {
+      const pace: Throttle = async (bytes) => {
         await call.pace(bytes);
         folder.signal.throwIfAborted();
       };
@@ -185,13 +185,13 @@ export class FolderScrub implements ScrubSource {
     return { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path), sizeBytes: row.local!.size, scrub };
   }
 
-  async #scrub(file: FolderFile, call: ScrubCall): Promise<Scrubbed | null> {
-    const found = await scrubFile(this.#parts.checker, file, call);
+  async #scrub(file: FolderFile, call: ScrubCall): Promise<ScrubResult | null> {
+    const found = await scrubFile(this.#deps.checker, file, call);
     if (!found?.damaged) return found;
     this.damage();
     if (!this.#damaged.has(keyOf(file))) this.#counters.pieces_damaged += found.damaged;
     this.#damaged.set(keyOf(file), { ...file, pieces: found.damaged });
-    this.#parts.log.warn({ group: file.folder.record.groupId, file: file.row.path }, 'a file is corrupt on the disk');
+    this.#deps.log.warn({ group: file.folder.record.groupId, file: file.row.path }, 'a file is corrupt on the disk');
     return found;
   }
 }

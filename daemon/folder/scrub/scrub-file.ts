@@ -1,8 +1,8 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { PieceFile } from '../../storage/disk/piece-file.ts';
-import { type PieceChecker, sourceOf } from '../../transfers/shares/integrity/check-pieces.ts';
-import type { Scrubbed, ScrubCall } from '../../transfers/shares/integrity/scrubber.ts';
+import { type PieceChecker, hashSourceOf } from '../../transfers/shares/integrity/check-pieces.ts';
+import type { ScrubResult, ScrubCall } from '../../transfers/shares/integrity/scrubber.ts';
 import type { Row } from '../core/entries.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { type FolderFile, versionOf, withManifest } from '../service/files.ts';
@@ -14,7 +14,7 @@ import type { Folder } from '../service/folder.ts';
  * @returns null if it was changed in the ordinary way.
  * @throws NodeJS.ErrnoException, MtError
  */
-export async function scrubFile(checker: PieceChecker, file: FolderFile, call: ScrubCall): Promise<Scrubbed | null> {
+export async function scrubFile(checker: PieceChecker, file: FolderFile, call: ScrubCall): Promise<ScrubResult | null> {
   const { folder, row } = file;
   const share = folder.view.holdings.isUnchanged(folder.view.diskPath(row.path), row.local!)
     ? withManifest(folder, versionOf(file))
@@ -25,7 +25,7 @@ export async function scrubFile(checker: PieceChecker, file: FolderFile, call: S
   let damaged = 0;
   try {
     for (let piece = 0; opened && piece < manifest.pieceCount; piece++) {
-      const check = (): Promise<boolean> => checker.isRight(sourceOf(opened), manifest, piece, call.pace);
+      const check = (): Promise<boolean> => checker.matches(hashSourceOf(opened), manifest, piece, call.pace);
       // A second read distinguishes a damaged file from a transient fault of cable or memory.
       if (!(await check()) && !(await check())) damaged++;
       call.onProgress(Math.min(manifest.size, (piece + 1) * manifest.pieceSize), manifest.size);

@@ -4,13 +4,13 @@
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Selection } from '../../../codec/control/folder-api.ts';
-import type { FirstFetch } from '../../../codec/control/space-api.ts';
+import type { FirstFetchPreview } from '../../../codec/control/space-api.ts';
 import { isBelow } from '../../../codec/group-path.ts';
 import { pagesOf } from '../../../codec/pages.ts';
 import { freeBytes } from '../../../codec/system/files/disks.ts';
-import { serverRoomAt } from '../../../codec/system/network/own-server.ts';
+import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
-import { reserveOf } from '../core/retention.ts';
+import { diskReserveOf } from '../core/retention.ts';
 import { isSelected, withDeselected } from '../core/selection.ts';
 
 /** The most paths in a suggested selection, which is shown as a command line. */
@@ -39,10 +39,10 @@ export async function previewFetch(
   client: TrackerClient,
   request: FitRequest,
   wait: CallSettings,
-): Promise<FirstFetch> {
+): Promise<FirstFetchPreview> {
   const parts: Part[] = [];
   for await (const part of selectedParts(client, request, '', wait)) parts.push(part);
-  const room = await roomAt(request.path);
+  const room = await availableBytesAt(request.path);
   const whole = { ...amountOf(parts), room };
   if (room === null || whole.size <= room) return { ...whole, fits: true, offer: null };
   // The directory may have much of the group already, as after a reinstallation.
@@ -54,20 +54,20 @@ export async function previewFetch(
 }
 
 /** Returns the bytes that a folder may still use on the disk of this path, or of its nearest existing ancestor. */
-export async function roomAt(path: string): Promise<number | null> {
+export async function availableBytesAt(path: string): Promise<number | null> {
   const stats = await statfs(path).catch(() => null);
-  if (stats === null) return dirname(path) === path ? null : await roomAt(dirname(path));
+  if (stats === null) return dirname(path) === path ? null : await availableBytesAt(dirname(path));
   const free = freeBytes(stats);
   if (free === null) return null;
   const capacityBytes = freeBytes({ ...stats, bavail: stats.blocks })!;
-  return Math.max(0, Math.floor(free - reserveOf(capacityBytes) - serverRoomAt(path, capacityBytes, process.env)));
+  return Math.max(0, Math.floor(free - diskReserveOf(capacityBytes) - serverReserveAt(path, capacityBytes, process.env)));
 }
 
 /**
  * Suggests a selection that fits. It skips the largest parts. If that takes too many, it selects only a few that fit,
  * directories first.
  */
-function offerOf(parts: readonly CostedPart[], before: Selection, room: number): FirstFetch['offer'] {
+function offerOf(parts: readonly CostedPart[], before: Selection, room: number): FirstFetchPreview['offer'] {
   const ordered = parts.toSorted((a, b) => b.cost - a.cost);
   let skipped = 0;
   let cost = ordered.reduce((sum, part) => sum + part.cost, 0);

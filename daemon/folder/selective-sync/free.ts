@@ -1,8 +1,8 @@
 // `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself.
 // The engine evicts them on fresh proof, like any deselected file, and keeps trying after the command returns.
 
-import { because, causeIn } from '../../../codec/causes/causes.ts';
-import type { Freed } from '../../../codec/control/space-api.ts';
+import { because, pickCause } from '../../../codec/causes/causes.ts';
+import type { FreeResult } from '../../../codec/control/space-api.ts';
 import { isMtError, type Reason } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
@@ -13,7 +13,7 @@ import { IN_PROGRESS, WAITING } from '../core/states.ts';
 import type { Engine } from '../engine/engine.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
-import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Stall, type WaitOptions } from './progress.ts';
 
 /** The most kept files in a report, the same as in a folder's status. */
 const KEPT_LISTED_MAX = 100_000;
@@ -33,19 +33,19 @@ const REASONS = {
   },
 } as const;
 
-function keptRow(path: string, reason: Reason): Freed['kept'][number] {
-  return { path, reason: reason.message, ...causeIn(reason) };
+function keptRow(path: string, reason: Reason): FreeResult['kept'][number] {
+  return { path, reason: reason.message, ...pickCause(reason) };
 }
 
-export class Freeing {
+export class FreeOperation {
   readonly #engine: Engine;
   readonly #paths: readonly string[];
-  readonly #waiting: Waiting;
+  readonly #waiting: WaitOptions;
   /** By path, the files that were in the folder at the start. */
   readonly #before = new Map<string, { readonly size: number; readonly content: string | null }>();
 
   /** Records the files at these paths. Call it before the selection changes. */
-  constructor(engine: Engine, paths: readonly string[], waiting: Waiting) {
+  constructor(engine: Engine, paths: readonly string[], waiting: WaitOptions) {
     this.#waiting = waiting;
     this.#engine = engine;
     this.#paths = paths;
@@ -69,9 +69,9 @@ export class Freeing {
     }
   }
 
-  async report(client: TrackerClient): Promise<Freed> {
+  async report(client: TrackerClient): Promise<FreeResult> {
     const { view } = this.#engine;
-    const kept: Freed['kept'] = [];
+    const kept: FreeResult['kept'] = [];
     const gone: Remote[] = [];
     let freed = 0;
     for (const row of rowsAt(this.#engine, this.#paths)) {
@@ -81,10 +81,10 @@ export class Freeing {
     for (const [path, { size, content }] of this.#before) {
       const { local, remote } = view.rows.get(path);
       if (local) continue;
-      const fate = view.archivedFate(path, content);
-      if (fate !== null) kept.push(keptRow(path, fate === 'evicted' ? REASONS.evicted : REASONS.earlier));
+      const disposition = view.archiveDispositionOf(path, content);
+      if (disposition !== null) kept.push(keptRow(path, disposition === 'evicted' ? REASONS.evicted : REASONS.earlier));
       // Without a remote entry, somebody has moved or deleted it.
-      if (fate !== null || !remote) continue;
+      if (disposition !== null || !remote) continue;
       gone.push(remote);
       freed += size;
     }
@@ -100,7 +100,7 @@ export class Freeing {
   }
 
   /** Counts the freed files of which only one copy is left. @returns null if the trackers do not respond. */
-  async #withOneCopy(files: readonly Remote[], client: TrackerClient): Promise<Freed['single_copy'] | null> {
+  async #withOneCopy(files: readonly Remote[], client: TrackerClient): Promise<FreeResult['single_copy'] | null> {
     const { signal, timeoutMs } = this.#waiting;
     const single: Remote[] = [];
     try {

@@ -1,11 +1,11 @@
 // `mt pin`: adds paths to a folder's selection, and waits until the folder has them. The engine does the fetching.
 
-import { prefixed } from '../../../codec/causes/causes.ts';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { hasContent, isSame, needsPerson, type Row } from '../core/entries.ts';
 import { isSelected } from '../core/selection.ts';
 import type { Engine } from '../engine/engine.ts';
-import { nextCheck, rowsAt, Stall, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Stall, type WaitOptions } from './progress.ts';
 
 /** Counts the group's files at these paths, and the bytes of those that the folder lacks. */
 export function totalsAt(engine: Engine, paths: readonly string[]): { files: number; size: number; missing: number } {
@@ -23,7 +23,7 @@ export function totalsAt(engine: Engine, paths: readonly string[]): { files: num
  * Waits until the folder has everything at these paths.
  * @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED, or why no tracker responds. The paths stay selected.
  */
-export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
+export async function untilFetched(engine: Engine, paths: readonly string[], waiting: WaitOptions): Promise<void> {
   const { groupId } = engine.record;
   const advice = withCommand("It arrives by itself when it can. See the folder's status: ", `mt sync ${groupId}`);
   const stall = new Stall(waiting);
@@ -44,11 +44,11 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
     const trackerError = waiting.trackerError();
     if (isBlocked && !engine.isBusy && !trackerError) {
       const why = problem ?? { message: "There is no room for it within the folder's quota" };
-      throw new MtError('NEEDS_ATTENTION', prefixed(`${path}: `, why), advice);
+      throw new MtError('NEEDS_ATTENTION', prefixReason(`${path}: `, why), advice);
     }
     if (!stall.hasLasted(problem !== null || trackerError !== null)) continue;
     if (trackerError) throw new MtError(trackerError.code, trackerError.reason, advice);
-    throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', prefixed(`${path}: `, problem!), advice);
+    throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', prefixReason(`${path}: `, problem!), advice);
   }
 }
 

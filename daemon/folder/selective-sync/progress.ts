@@ -7,7 +7,7 @@ import { isTemporary } from '../rules/failures.ts';
 /** The rows are checked whenever the engine becomes idle, and otherwise this often. */
 const RECHECK_MS = 1_000;
 
-export interface Waiting {
+export interface WaitOptions {
   readonly signal: AbortSignal;
   /** The timeout of a stall. Work that makes progress has no time limit. */
   readonly timeoutMs: number;
@@ -27,7 +27,7 @@ export function* rowsAt({ view }: Engine, paths: readonly string[]): Generator<R
  * Resolves when the rows should be checked again: the engine is idle, or has been busy for a while.
  * @throws MtError as `requireRunning`.
  */
-export async function nextCheck(engine: Engine, { signal }: Waiting): Promise<void> {
+export async function nextCheck(engine: Engine, { signal }: WaitOptions): Promise<void> {
   const dueMs = performance.now() + RECHECK_MS;
   do {
     await engine.nextChange(RECHECK_MS, signal);
@@ -54,7 +54,7 @@ export class Stall {
   readonly #timeoutMs: number;
   #sinceMs: number | null = null;
 
-  constructor({ timeoutMs }: Waiting) {
+  constructor({ timeoutMs }: WaitOptions) {
     this.#timeoutMs = timeoutMs;
   }
 

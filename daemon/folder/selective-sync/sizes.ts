@@ -1,16 +1,16 @@
 // `mt ls <group> <path>`: one directory with the trackers' totals and copies, and what this computer has of each entry.
 
-import { type FileTree, type ListCursor, pagesIn, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { type FileTree, type ListCursor, directoryPages, type TreeNode } from '../../../codec/content/file-tree.ts';
 import type { SizeRow } from '../../../codec/control/space-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { printable } from '../../../codec/ids.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
-import type { Stores } from '../browse/entry-state.ts';
+import type { LocalHolders } from '../browse/entry-state.ts';
 import { hasContent, isSame } from '../core/entries.ts';
 
-export interface SizesParts extends Stores {
+export interface SizesDeps extends LocalHolders {
   readonly client: TrackerClient;
   /** Lists the inside of a bundle. */
   readonly tree: FileTree;
@@ -24,16 +24,16 @@ export interface SizesRequest {
 
 /** Returns one page of a directory's entries, with their sizes and copies. @throws MtError NO_SUCH_FILE */
 export async function listSizes(
-  parts: SizesParts,
+  deps: SizesDeps,
   { group_id, path, cursor }: SizesRequest,
   wait: CallSettings & { readonly signal: AbortSignal },
 ): Promise<{ entries: SizeRow[]; next: ListCursor | null }> {
-  const { client, folders } = parts;
+  const { client, folders } = deps;
   await folders.active();
-  const here = new LocalCopies(parts, group_id, path);
+  const here = new LocalCopies(deps, group_id, path);
   const { entry } = await client.read('find_entry', { group_id, path, revision: null }, wait);
   if (entry?.kind === 'bundle')
-    return { entries: await listBundle(parts.tree, rowOf(entry, here), path, wait), next: null };
+    return { entries: await listBundle(deps.tree, rowOf(entry, here), path, wait), next: null };
   if (path !== '' && entry?.path !== path) throw noSuchPath(group_id, path);
   if (entry && entry.kind !== 'directory') return { entries: [rowOf(entry, here)], next: null };
   // Totals and copies exist only at the newest revision, so each page is read from that.
@@ -67,7 +67,7 @@ async function listBundle(
   const list = async (directory: string): Promise<SizeRow[]> => {
     const rows: SizeRow[] = [];
     const nodes: TreeNode[] = [];
-    for await (const page of pagesIn(tree, directory, signal)) nodes.push(...page.nodes);
+    for await (const page of directoryPages(tree, directory, signal)) nodes.push(...page.nodes);
     for (const node of nodes) {
       const below = node.kind === 'file' ? [{ size: node.size, files: 1 }] : await list(node.path);
       const sum = (what: 'size' | 'files'): number => below.reduce((total, row) => total + row[what]!, 0);
@@ -86,7 +86,7 @@ class LocalCopies {
   /** By directory, how many of `#singles` are below it. */
   readonly #singleCounts = new Map<string, number>();
 
-  constructor({ folders, shares }: Stores, groupId: string, directory: string) {
+  constructor({ folders, shares }: LocalHolders, groupId: string, directory: string) {
     this.#views = folders.of(groupId).flatMap(({ view }) => (view.failure ? [] : view));
     for (const record of shares.records()) {
       const path = pathOfFileName(record.fileName);

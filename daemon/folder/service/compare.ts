@@ -1,7 +1,7 @@
 // Compares a directory's files with a group. It reads the group's whole tree and history, so that no request depends on
 // a local name or hash.
 import { setImmediate } from 'node:timers/promises';
-import type { Comparison } from '../../../codec/control/preview-api.ts';
+import type { DirectoryComparison } from '../../../codec/control/preview-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { pagesOf } from '../../../codec/pages.ts';
@@ -9,10 +9,10 @@ import type { GroupSettings, PastPosition } from '../../../codec/tracker/tree-rp
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { isErrno } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
-import { hashBytes, hashedFrom } from '../../storage/disk/hash-bytes.ts';
-import { Comparer, type GroupEntry, type Verdict } from '../core/comparison.ts';
+import { hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
+import { FirstSyncPredictor, type GroupEntry, type FileVerdict } from '../core/comparison.ts';
 import { findingsOf } from '../core/findings.ts';
-import { GroupPast } from '../core/group-past.ts';
+import { GroupHistory } from '../core/group-past.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
 import type { FoundFile } from './preview-walk.ts';
 
@@ -41,14 +41,14 @@ export interface CompareRequest {
 export async function compareFiles(
   request: CompareRequest,
   startDeadline = (): AbortSignal => AbortSignal.timeout(HASHING_MS_MAX),
-): Promise<Pick<Comparison, 'findings' | 'is_exact' | 'has_purges'>> {
+): Promise<Pick<DirectoryComparison, 'findings' | 'is_exact' | 'has_purges'>> {
   const { files, disk, group, wait, onProgress } = request;
   const { entries, hasPurges } = await readEntries(request);
   const past = await readPast(request);
-  const comparer = new Comparer(entries, past ?? new GroupPast(), group.reader === true);
+  const comparer = new FirstSyncPredictor(entries, past ?? new GroupHistory(), group.reader === true);
   const deadline = startDeadline();
   const signal = AbortSignal.any([deadline, ...(wait.signal ? [wait.signal] : [])]);
-  const verdicts: Verdict[] = [];
+  const verdicts: FileVerdict[] = [];
   let isExact = past !== null || entries.size === 0;
   let yieldedAtMs = performance.now();
   let reportedAtMs = yieldedAtMs;
@@ -58,7 +58,7 @@ export async function compareFiles(
   for (const found of files.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     const needsHash = comparer.needsHash(found);
     const hash = needsHash && !deadline.aborted ? await hashOf(disk, found, signal) : null;
-    const verdict = comparer.judge(found, hash);
+    const verdict = comparer.predict(found, hash);
     verdicts.push(verdict);
     if (needsHash && hash === null && verdict.kind !== 'unchecked') isExact = false;
     if (performance.now() - yieldedAtMs < TURN_MS) continue;
@@ -80,7 +80,7 @@ async function hashOf(
 ): Promise<string | null> {
   try {
     if (size <= SMALL_FILE_BYTES_MAX) return hashBytes(disk.read(diskPath)).hash;
-    return hashedFrom(await disk.hash(diskPath, size, signal)).hash;
+    return withManifestHash(await disk.hash(diskPath, size, signal)).hash;
   } catch (error) {
     if (signal.aborted || isErrno(error) || isMtError(error) || error instanceof RootChanged) return null;
     throw error;
@@ -121,9 +121,9 @@ async function readEntries({
 }
 
 /** Reads the group's history. @returns null if the trackers are too old to list it. */
-async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupPast | null> {
+async function readPast({ client, wait, groupId }: CompareRequest): Promise<GroupHistory | null> {
   if ((client.connection?.version ?? 0) < PROTOCOL_SINCE.listPast) return null;
-  const past = new GroupPast();
+  const past = new GroupHistory();
   const read = (after: PastPosition | null) => client.read('list_past', { group_id: groupId, after }, wait);
   for await (const page of pagesOf(read)) past.add(page);
   return past;

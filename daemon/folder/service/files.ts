@@ -83,7 +83,7 @@ export class FolderFiles {
           rows.push({
             group_id: groupId,
             file_name: fileName,
-            path: placeOf({ folder, row }),
+            path: absolutePathOf({ folder, row }),
             ...stateOf(folder, row),
           });
         }
@@ -120,7 +120,7 @@ export function listStopped(all: Iterable<Row>, { groupId, path: root }: FolderR
   return rows;
 }
 
-export function placeOf({ folder, row }: FolderFile): string {
+export function absolutePathOf({ folder, row }: FolderFile): string {
   return join(folder.disk.root, folder.view.diskPath(row.path));
 }
 
@@ -129,7 +129,7 @@ export function versionOf(file: FolderFile): LocalVersion {
   const { folder, row } = file;
   const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
   const local = isIntact(row) ? row.local! : row.base!.local;
-  return { ...ref, path: placeOf(file), manifestHash: hashBytesOf(local.content), ...identityIn(folder, local) };
+  return { ...ref, path: absolutePathOf(file), manifestHash: hashBytesOf(local.content), ...identityIn(folder, local) };
 }
 
 export function identityIn({ view }: Folder, local: Local): FileIdentity & { tree: Uint8Array | null } {

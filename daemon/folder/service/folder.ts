@@ -11,7 +11,7 @@ import type { Ticker } from '../../base/system/ticks.ts';
 import { every } from '../../base/system/ticks.ts';
 import type { FolderTransfers, ProofTransfers } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { isAnother } from '../../network/trackers/group-identity.ts';
+import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
 import { checkPurged } from '../../network/trackers/purged.ts';
 import { computerName } from '../../session/computer-name.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
@@ -24,7 +24,7 @@ import { OfficeLocks } from '../locks/office-locks.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { ThinFiles } from './thin-files.ts';
+import { UnderReplicatedFiles } from './thin-files.ts';
 import { listVersions } from './version-listing.ts';
 
 /** The engine blocks the daemon's thread for at most about this long. */
@@ -34,7 +34,7 @@ const RESUBSCRIBE_MS = 1_000;
 /** After this time without a quorum the folder reports that it is offline, and keeps trying. */
 const CALL_MS_MAX = 10_000;
 
-export interface FolderParts
+export interface FolderDeps
   extends Pick<
       EnginePorts,
       'database' | 'singles' | 'firstGroup' | 'sharedDisk' | 'isHeldElsewhere' | 'attributesElsewhere'
@@ -51,13 +51,13 @@ export class Folder {
   readonly view: FolderView;
   /** The disk, for code outside the engine that reads the folder's files. */
   readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
-  readonly thinFiles: ThinFiles;
+  readonly thinFiles: UnderReplicatedFiles;
   readonly #watcher: Watcher;
   readonly #tick: Ticker;
   readonly #closing = new AbortController();
 
-  constructor(settings: FolderSettings, parts: FolderParts) {
-    const { client, hasher, onMoved } = parts;
+  constructor(settings: FolderSettings, deps: FolderDeps) {
+    const { client, hasher, onMoved } = deps;
     const { groupId } = settings.record;
     const watcher = new Watcher((path, isDeep) => {
       this.engine.onDiskEvent(path, isDeep);
@@ -65,26 +65,26 @@ export class Folder {
     });
     const disk = new RealDisk(() => this.record, watcher, hasher);
     this.engine = new Engine(settings, {
-      ...parts,
+      ...deps,
       disk,
       clock: realClock(client),
       trackers: trackersOf(client, groupId, this.signal),
-      proof: proofPortsOf(client, parts.transfers, groupId, this.signal),
+      proof: proofPortsOf(client, deps.transfers, groupId, this.signal),
       computerName: computerName(),
       newToken: () => randomInt(1, 2 ** 20),
       move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
     });
-    const officeLocks = new OfficeLocks(this.engine, parts);
+    const officeLocks = new OfficeLocks(this.engine, deps);
     this.engine.onRound = () => officeLocks.check();
     this.view = this.engine.view;
     this.disk = disk;
     this.#watcher = watcher;
-    this.thinFiles = new ThinFiles(client, groupId, this.signal);
+    this.thinFiles = new UnderReplicatedFiles(client, groupId, this.signal);
     this.#tick = every(TICK_MS, () => {
       if (!this.engine.isBusy) officeLocks.check();
       this.engine.onTick();
     });
-    void this.#subscribe(parts);
+    void this.#subscribe(deps);
   }
 
   get record(): FolderRecord {
@@ -97,7 +97,7 @@ export class Folder {
 
   /** Reports whether the folder belongs to an earlier group of this group's name. */
   predates(group: Pick<GroupSettings, 'created_at'>): boolean {
-    return isAnother(this.view.progress.settings?.created_at ?? this.record.groupMadeAt, group.created_at);
+    return isDifferentGroup(this.view.progress.settings?.created_at ?? this.record.groupMadeAt, group.created_at);
   }
 
   async close(): Promise<void> {
@@ -109,7 +109,7 @@ export class Folder {
   }
 
   /** Follows the group's notifications until the folder closes. */
-  async #subscribe({ client, log }: FolderParts): Promise<void> {
+  async #subscribe({ client, log }: FolderDeps): Promise<void> {
     const { engine, signal } = this;
     const { groupId } = this.record;
     while (!signal.aborted) {
@@ -138,8 +138,8 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.stepPublisher;
       const steps = isKnown ? commit.steps : stepsBeforeRules5(commit.steps);
       // Without a connection `replaced` is included: a refused commit is repeated, and a dropped report is lost.
-      const isTold = replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
-      return client.command('commit', { group_id, ...commit, steps, ...(isTold && { replaced }) }, call);
+      const isSupported = replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
+      return client.command('commit', { group_id, ...commit, steps, ...(isSupported && { replaced }) }, call);
     },
     checkFolder: async (id) => {
       const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.loadControl;
@@ -169,7 +169,7 @@ function realClock(client: TrackerClient): Clock {
   let sliceEndMs = 0;
   return {
     wallMs: () => Date.now(),
-    surelyMs: () => client.clock.surelyMs(),
+    lowerBoundMs: () => client.clock.lowerBoundMs(),
     monotonicMs: () => performance.now(),
     isSliceOver: () => performance.now() > sliceEndMs,
     pause: async () => {

@@ -39,7 +39,7 @@ import { FolderRecords } from './folder-records.ts';
 import { RemovedFolders } from './removed-folders.ts';
 import { ServedContents } from './served-contents.ts';
 
-export interface FoldersParts {
+export interface FoldersDeps {
   readonly db: Sqlite;
   /** Where each folder's database is. */
   readonly directory: string;
@@ -66,7 +66,7 @@ export class Folders implements FolderPort {
   readonly files: FolderFiles;
   readonly contents: ServedContents;
   readonly removed: RemovedFolders;
-  readonly #parts: FoldersParts;
+  readonly #deps: FoldersDeps;
   readonly #records: FolderRecords;
   /** Commands and changes of the user run one at a time. */
   readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
@@ -77,13 +77,13 @@ export class Folders implements FolderPort {
   #unstarted: Unstarted | null = null;
   #isSuperseded = false;
 
-  constructor(parts: FoldersParts) {
-    this.#parts = parts;
-    this.#records = new FolderRecords(parts.db);
-    this.removed = new RemovedFolders(parts.db);
+  constructor(deps: FoldersDeps) {
+    this.#deps = deps;
+    this.#records = new FolderRecords(deps.db);
+    this.removed = new RemovedFolders(deps.db);
     this.files = new FolderFiles(() => this.#folders);
     this.contents = new ServedContents(() => this.#folders, this.files);
-    mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
+    mkdirSync(deps.directory, { recursive: true, mode: 0o700 });
   }
 
   /** All running folders, including the inactive ones, which only seed. */
@@ -171,7 +171,7 @@ export class Folders implements FolderPort {
     // runs.
     if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
     this.#userChange = this.#tasks.push(change).catch((error: unknown) => {
-      this.#parts.log.error({ err: error }, 'the folders could not be started');
+      this.#deps.log.error({ err: error }, 'the folders could not be started');
     });
   }
 
@@ -187,7 +187,7 @@ export class Folders implements FolderPort {
   setSuperseded(isSuperseded: boolean): void {
     if (isSuperseded === this.#isSuperseded) return;
     this.#isSuperseded = isSuperseded;
-    if (isSuperseded) this.#parts.log.warn('another computer is online with a copy of this data directory');
+    if (isSuperseded) this.#deps.log.warn('another computer is online with a copy of this data directory');
     for (const { engine } of this.#folders) engine.setSuperseded(isSuperseded);
   }
 
@@ -210,7 +210,7 @@ export class Folders implements FolderPort {
     this.removed.onInherited(record);
     const started = this.#start(record, this.#allRecords(), group);
     this.#folders = [...this.#folders, started];
-    this.#parts.log.info({ group: record.groupId, directory: record.path, mode: record.mode }, 'a folder was added');
+    this.#deps.log.info({ group: record.groupId, directory: record.path, mode: record.mode }, 'a folder was added');
     return started;
   }
 
@@ -263,7 +263,7 @@ export class Folders implements FolderPort {
 
   /** Returns the directories with the daemon's own data, as paths in a folder at `root`; '' if that is one. */
   dataIn(root: string): string[] {
-    return this.#parts.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
+    return this.#deps.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
   }
 
   /**
@@ -281,7 +281,7 @@ export class Folders implements FolderPort {
   /** Reads a directory that need not be a folder, with the same care as a folder's. @throws MtError */
   async withDisk<T>(directory: DirectoryIdentity, read: (disk: Disk) => Promise<T>): Promise<T> {
     const watcher = new Watcher(() => {});
-    const disk = new RealDisk(() => directory, watcher, this.#parts.hasher);
+    const disk = new RealDisk(() => directory, watcher, this.#deps.hasher);
     try {
       await disk.open();
       return await read(disk);
@@ -339,7 +339,7 @@ export class Folders implements FolderPort {
   }
 
   #start(record: FolderRecord, records: readonly FolderRecord[], firstGroup?: GroupSettings): Folder {
-    const { client, transfers, hasher, log, shares } = this.#parts;
+    const { client, transfers, hasher, log, shares } = this.#deps;
     const folder: Folder = new Folder(this.#settingsOf(record, records), {
       client,
       hasher,
@@ -368,7 +368,7 @@ export class Folders implements FolderPort {
 
   /** Returns a single share with this content. */
   #shared({ groupId }: FolderRecord, hash: string): LocalCopy | undefined {
-    const [copy] = shareHolder(this.#parts.shares).find({ groupId, manifestHash: hashBytesOf(hash) }, 'own');
+    const [copy] = shareHolder(this.#deps.shares).find({ groupId, manifestHash: hashBytesOf(hash) }, 'own');
     return copy;
   }
 
@@ -378,7 +378,7 @@ export class Folders implements FolderPort {
   }
 
   #databasePath({ id }: FolderRecord): string {
-    return join(this.#parts.directory, `${id}.sqlite`);
+    return join(this.#deps.directory, `${id}.sqlite`);
   }
 
   async #stop(): Promise<void> {

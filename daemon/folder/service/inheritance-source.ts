@@ -12,7 +12,7 @@ import type { Folder } from './folder.ts';
  * @param group the settings just read from the trackers.
  * @throws MtError
  */
-export async function sourceOf(
+export async function inheritanceSourceOf(
   folder: Folder,
   group: GroupSettings,
   client: TrackerClient,

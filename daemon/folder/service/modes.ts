@@ -22,18 +22,18 @@ import {
   requireDirectory,
   requireWritableDirectory,
 } from '../disk/root.ts';
-import { GroupReplaced, isTopFolder } from '../rules/failures.ts';
+import { GroupReplaced, topFolderError } from '../rules/failures.ts';
 import { type Inheritance, inheritanceAt } from '../rules/inheritance.ts';
 import { type FolderRecord, type MoveSource, moveSourcesOf, movingFromAll } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
-import { sourceOf } from './inheritance-source.ts';
+import { inheritanceSourceOf } from './inheritance-source.ts';
 import { requireMovable } from './move-check.ts';
 
 /** The most active folders. Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
 
-export interface Started {
+export interface StartedFolder {
   readonly folder: Folder;
   /** The folder did not already sync in the requested direction. */
   readonly isNew: boolean;
@@ -67,7 +67,7 @@ export class Modes {
     typed: string | null,
     { selection, isPaused }: SyncChange,
     wait: CallSettings,
-  ): Promise<Started> {
+  ): Promise<StartedFolder> {
     const change = { ...(selection && { selection }), ...(isPaused !== null && { isPaused }) };
     return this.#folders.serialized(async () => {
       if (typed === null) {
@@ -115,7 +115,7 @@ export class Modes {
     });
   }
 
-  keep(groupId: string, typed: string, keep: KeepOptions, wait: CallSettings): Promise<Started> {
+  keep(groupId: string, typed: string, keep: KeepOptions, wait: CallSettings): Promise<StartedFolder> {
     return this.#folders.serialized(async () => {
       const group = await this.#enterGroup(groupId, wait);
       const directory = await requireWritableDirectory(typed);
@@ -139,7 +139,7 @@ export class Modes {
    * `Folders.serialized`.
    * @throws MtError
    */
-  async arrive(
+  async provision(
     { group_id: groupId, created_at }: { readonly group_id: string; readonly created_at: number },
     path: string,
     mode: Mode,
@@ -171,7 +171,7 @@ export class Modes {
     typed: string,
     isDeep: boolean | null,
     wait: CallSettings,
-  ): Promise<Started & { subdirectories: number | null }> {
+  ): Promise<StartedFolder & { subdirectories: number | null }> {
     return this.#folders.serialized(async () => {
       const directory = await requireDirectory(typed);
       const group = await this.#enterGroup(groupId, wait);
@@ -264,7 +264,7 @@ export class Modes {
         'Name another directory.',
       );
     }
-    if (hasTopMarker(path)) throw isTopFolder(path);
+    if (hasTopMarker(path)) throw topFolderError(path);
   }
 
   /** Returns what a folder in this directory would ignore, apart from the group's rules. @throws MtError */
@@ -277,7 +277,7 @@ export class Modes {
     const folders = this.#folders;
     const sources = await Promise.all(
       folders.of(groupId).map(async (folder) => ({
-        ...(await sourceOf(folder, group, this.#client, wait)),
+        ...(await inheritanceSourceOf(folder, group, this.#client, wait)),
         // The directory is that folder, or a copy of it.
         ...(hasMarker(path, folder.record) && { path }),
       })),
@@ -303,7 +303,7 @@ export class Modes {
     const group = await this.settingsOf(groupId, wait);
     for (const folder of this.#folders.of(groupId)) {
       if (!folder.predates(group)) continue;
-      this.#folders.removed.add(folder.record, await sourceOf(folder, group, this.#client, wait));
+      this.#folders.removed.add(folder.record, await inheritanceSourceOf(folder, group, this.#client, wait));
       await this.#folders.remove(folder);
     }
     return group;

@@ -1,7 +1,7 @@
 // Stores what removed folders ignored until another folder has inherited it. The command that removes them may fail or be killed before
 // it starts one, and it starts only one.
 
-import { type Setting, SettingsStore } from '../../storage/database/settings-store.ts';
+import { type Setting, SettingsTable } from '../../storage/database/settings-store.ts';
 import type { Sqlite } from '../../storage/database/store.ts';
 import type { InheritanceSource } from '../rules/inheritance.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -9,10 +9,10 @@ import type { FolderRecord } from '../rules/settings.ts';
 type GroupParams = Pick<FolderRecord, 'userId' | 'groupId'>;
 
 export class RemovedFolders {
-  readonly #settings: SettingsStore;
+  readonly #settings: SettingsTable;
 
   constructor(db: Sqlite) {
-    this.#settings = new SettingsStore(db);
+    this.#settings = new SettingsTable(db);
   }
 
   of(group: GroupParams): InheritanceSource[] {
@@ -27,11 +27,11 @@ export class RemovedFolders {
    * Drops the rules that a folder has inherited, since `mt ignore` now changes them there. Records that apply only in
    * another directory are kept.
    */
-  onInherited(heir: FolderRecord): void {
-    if (this.of(heir).length === 0) return;
+  onInherited(successor: FolderRecord): void {
+    if (this.of(successor).length === 0) return;
     const left = this.#all().flatMap((removed) => {
-      if (!isOf(heir, removed)) return removed;
-      const records = removed.path === heir.path ? [] : removed.records.filter(({ isOfRule }) => !isOfRule);
+      if (!isOf(successor, removed)) return removed;
+      const records = removed.path === successor.path ? [] : removed.records.filter(({ isOfRule }) => !isOfRule);
       return records.length > 0 ? { ...removed, localRules: [], keptRules: [], records } : [];
     });
     this.#settings.set('removed_folders', left);

@@ -6,7 +6,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { NamedFolderFiles } from '../../network/flow/folder-ports.ts';
 import type { ServableShare } from '../../storage/database/share-store.ts';
-import type { Claim, ContentKey, Holder, LocalCopy, Purpose } from '../../storage/local-content/holder.ts';
+import type { CopyClaim, ContentKey, Holder, LocalCopy, CopyPurpose } from '../../storage/local-content/holder.ts';
 import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';
@@ -20,7 +20,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
     this.#files = files;
   }
 
-  *find({ groupId, manifestHash, absentFrom }: ContentKey, purpose: Purpose): Generator<LocalCopy> {
+  *find({ groupId, manifestHash, absentFrom }: ContentKey, purpose: CopyPurpose): Generator<LocalCopy> {
     for (const folder of this.#offering(groupId, purpose))
       if (folder.disk.root !== absentFrom) yield* copiesIn(folder, hexOf(manifestHash));
   }
@@ -31,7 +31,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
     }
   }
 
-  confirm(groupId: string, claims: readonly Claim[]): boolean[] {
+  confirm(groupId: string, claims: readonly CopyClaim[]): boolean[] {
     const answers = this.#offering(groupId, 'peer').map(({ engine }) => engine.confirm(claims));
     return claims.map((_, index) => answers.some((answer) => answer[index] === true));
   }
@@ -58,7 +58,7 @@ export class ServedContents implements Holder, NamedFolderFiles {
    * Returns the group's folders that may serve content. A paused folder sends nothing to peers. A missing one may not
    * be the directory that its rows describe.
    */
-  #offering(groupId: string, purpose: Purpose): Folder[] {
+  #offering(groupId: string, purpose: CopyPurpose): Folder[] {
     return this.#all().filter(
       ({ record, view }) =>
         record.groupId === groupId &&

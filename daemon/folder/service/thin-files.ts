@@ -8,11 +8,11 @@ import { listVersions } from './version-listing.ts';
 /** The copies that a file should have without --copies, including this computer's. */
 const COPIES_WANTED = 2;
 /** After this time a scrape gets the previous count. */
-const ANSWER_MS_MAX = 2_000;
+const RESPONSE_MS_MAX = 2_000;
 /** Scrapes are regular, so the pause between two listings is this many times a keeper's. */
 const PAUSE_FACTOR = 20;
 
-export class ThinFiles {
+export class UnderReplicatedFiles {
   readonly #client: TrackerClient;
   readonly #groupId: string;
   readonly #signal: AbortSignal;
@@ -28,7 +28,7 @@ export class ThinFiles {
   /** Returns the number of files with too few copies. @param copies as in `--copies`. */
   async count(copies: number | null): Promise<number> {
     if (this.#client.tracker && performance.now() >= this.#nextAtMs)
-      await Promise.race([this.#recount(copies ?? COPIES_WANTED), sleep(ANSWER_MS_MAX, null, { ref: false })]);
+      await Promise.race([this.#recount(copies ?? COPIES_WANTED), sleep(RESPONSE_MS_MAX, null, { ref: false })]);
     return this.#count;
   }
 

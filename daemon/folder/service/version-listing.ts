@@ -6,7 +6,7 @@ import type { Result } from '../../../codec/wire/rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
-import type { Listed } from '../ports/trackers.ts';
+import type { ListedVersion } from '../ports/trackers.ts';
 
 /** The timeout of a listing, enough for 100,000 files from a busy tracker. */
 const LISTING_MS_MAX = 120_000;
@@ -20,7 +20,7 @@ export async function* listVersions(
   client: TrackerClient,
   group_id: string,
   signal: AbortSignal,
-): AsyncGenerator<Listed[]> {
+): AsyncGenerator<ListedVersion[]> {
   for await (const page of client.pages('list_contents', { group_id }, { signal, timeoutMs: LISTING_MS_MAX })) {
     const rows = rowsIn(page);
     const retired = rows.filter(({ listed }) => !listed);
@@ -35,7 +35,7 @@ export async function* listVersions(
   }
 }
 
-export function listedOf(row: ContentRow, inSnapshot: boolean): Listed {
+export function listedOf(row: ContentRow, inSnapshot: boolean): ListedVersion {
   return {
     inSnapshot,
     fileName: row.file_name,

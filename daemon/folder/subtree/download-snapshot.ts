@@ -10,8 +10,8 @@ import { HAS_MODES } from '../../../codec/system/base/users.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
-import type { Copies } from '../../storage/local-content/copies.ts';
-import { hasTarget, screen, writeSubtree } from './write-subtree.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import { hasTarget, screenEntries, writeSubtree } from './write-subtree.ts';
 
 const BATCH_FILES_MAX = 500;
 const LISTED_MAX = 20;
@@ -21,7 +21,7 @@ const STAGING = '.mt-tmp-snapshot';
 export interface SnapshotPorts {
   readonly groupId: string;
   readonly transfers: FolderTransfers;
-  readonly copies: Copies;
+  readonly copies: LocalCopies;
   /** The manifest hash, in hex, of a file or directory on this disk. */
   readonly hashOf: (path: string) => Promise<string>;
   readonly signal: AbortSignal;
@@ -44,7 +44,7 @@ export async function writeSnapshot(
     const paths = named(lost.map(({ path }) => path));
     throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
   }
-  const [refusal] = screen(entries).refusals;
+  const [refusal] = screenEntries(entries).refusals;
   if (refusal) {
     const advice = withCommand('Nothing was written. Fetch the files that you need with ', 'mt download_file', '.');
     throw new MtError(refusal.code, `The snapshot contains "${refusal.path}", and ${refusal.reason}`, advice);

@@ -4,13 +4,13 @@
 import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as fastq from 'fastq';
-import { prefixed } from '../../../codec/causes/causes.ts';
+import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
-import { inTheWay, makeDirectory, type SubtreeEntry, screen, writeSubtree } from './write-subtree.ts';
+import { destinationExistsError, makeDirectory, type SubtreeEntry, screenEntries, writeSubtree } from './write-subtree.ts';
 
 type Request = Params<ControlApi, 'download_subdirectory'>;
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
@@ -46,7 +46,7 @@ export async function downloadSubdirectory(
   ports: SubdirectoryPorts,
 ): Promise<Fetched> {
   const { group_id, path } = request;
-  const { allowed, refusals } = screen(below.map((entry) => ({ ...entry, path: entry.path.slice(path.length + 1) })));
+  const { allowed, refusals } = screenEntries(below.map((entry) => ({ ...entry, path: entry.path.slice(path.length + 1) })));
   const isEarlierCopy = (directory: string): boolean =>
     allowed.some((entry) => ports.copyOf(nameOf(request, entry)).path === join(directory, entry.path));
   const root = await makeRoot(request, isEarlierCopy);
@@ -60,7 +60,7 @@ export async function downloadSubdirectory(
   const [failure] = failures;
   if (failure) {
     const lead = `${failures.length} of ${files.length} files could not be fetched: `;
-    throw new MtError(failure.code, prefixed(lead, failure.reason), failure.advice);
+    throw new MtError(failure.code, prefixReason(lead, failure.reason), failure.advice);
   }
   const [refusal] = refusals;
   const count = refusals.length === 1 ? '1 path' : `${refusals.length} paths`;
@@ -103,7 +103,7 @@ async function downloadFiles(
     const current = copy.isOutdated ? undefined : copy.path;
     if (force || !found || current !== destination) {
       // A download would put the file inside a directory, or inside the target of a symlink.
-      if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink())) throw inTheWay(destination);
+      if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink())) throw destinationExistsError(destination);
       // Without `force` a download refuses a file that the daemon has in another place.
       const isElsewhere = !found && current !== undefined;
       const params = { group_id, file_name, destination, force: force || isElsewhere, detach, peer };

@@ -24,7 +24,7 @@ export interface Refusal {
 }
 
 /** Separates the entries that may be written from the others. @param entries sorted by path. */
-export function screen<T extends SubtreeEntry>(entries: readonly T[]): { allowed: T[]; refusals: Refusal[] } {
+export function screenEntries<T extends SubtreeEntry>(entries: readonly T[]): { allowed: T[]; refusals: Refusal[] } {
   const directories = new Set(['']);
   const [allowed, refusals]: [T[], Refusal[]] = [[], []];
   for (const entry of entries) {
@@ -59,7 +59,7 @@ export interface SubtreeWriter<T> {
 
 /**
  * Writes the entries below a root. Symlinks come last, so nothing is written through one.
- * @param entries that `screen` has allowed.
+ * @param entries that `screenEntries` has allowed.
  * @throws MtError, NodeJS.ErrnoException
  */
 export async function writeSubtree<T extends SubtreeEntry>(
@@ -80,7 +80,7 @@ export async function writeSubtree<T extends SubtreeEntry>(
 export async function makeDirectory(path: string, isNew = false): Promise<void> {
   const found = await lstat(path).catch(() => null);
   if (!found) await mkdir(path);
-  else if (isNew || !found.isDirectory()) throw inTheWay(path);
+  else if (isNew || !found.isDirectory()) throw destinationExistsError(path);
 }
 
 export async function hasTarget(link: string, target: string): Promise<boolean> {
@@ -88,13 +88,13 @@ export async function hasTarget(link: string, target: string): Promise<boolean> 
   return found !== null && portableTarget(found).normalize() === target.normalize();
 }
 
-export function inTheWay(path: string): MtError {
+export function destinationExistsError(path: string): MtError {
   return new MtError('DESTINATION_EXISTS', `"${path}" already exists`, 'Move it away, or choose another destination.');
 }
 
 async function makeSymlink(path: string, target: string): Promise<void> {
   if (await hasTarget(path, target)) return;
-  if (await lstat(path).catch(() => null)) throw inTheWay(path);
+  if (await lstat(path).catch(() => null)) throw destinationExistsError(path);
   await symlink(target, path);
 }
 

@@ -6,8 +6,8 @@ import { basename, dirname, join } from 'node:path';
 import { orNull } from '../../../codec/or-null.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { type StoredTag, storedTagOf } from '../../../codec/system/files/top-folder.ts';
-import { directoryName } from '../../../codec/text/directory-name.ts';
-import { failAt } from '../../base/system/disk-error.ts';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
+import { rethrowAsFileError } from '../../base/system/disk-error.ts';
 import { pathWithin } from '../disk/root.ts';
 import { isJunkName } from '../rules/ignore.ts';
 
@@ -26,9 +26,9 @@ export async function makeGroupDirectory(
   mode: number,
 ): Promise<string> {
   const reserved = roots.filter((root) => dirname(root) === top).map((root) => basename(root));
-  const path = join(top, directoryName(wanted, [...(await readdir(top).catch(failAt(top))), ...reserved]));
-  await mkdir(path, mode).catch(failAt(path));
-  await syncDirectory(top).catch(failAt(top));
+  const path = join(top, safeDirectoryName(wanted, [...(await readdir(top).catch(rethrowAsFileError(top))), ...reserved]));
+  await mkdir(path, mode).catch(rethrowAsFileError(path));
+  await syncDirectory(top).catch(rethrowAsFileError(top));
   return path;
 }
 

@@ -5,31 +5,26 @@ import { basename, dirname, join } from 'node:path';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { CAN_HOLD } from '../../../codec/system/files/open-files.ts';
-import {
-  hasTopMarker,
-  storedTagOf,
-  tagStoredDirectory,
-  untagStoredDirectory,
-} from '../../../codec/system/files/top-folder.ts';
+import { hasTopMarker, storedTagOf, tagStoredDirectory, untagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
-import { isAnother } from '../../network/trackers/group-identity.ts';
 import { decideProvisioning, type ProvisioningFacts } from '../core/arrival.ts';
 import { hasMarker } from '../disk/root.ts';
-import { roomAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 import type { Modes } from '../service/modes.ts';
 import { makeGroupDirectory, type TaggedDirectory, taggedDirectories } from './directories.ts';
+import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
+import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
+import { availableBytesAt } from '../selective-sync/fit.ts';
 
 /** Other users of the server must not read what it stores. */
 const STORED_MODE = 0o700;
 /** As for a directory that `mt sync` creates. */
-const SYNCED_MODE = CAN_HOLD ? 0o777 : 0o700;
+const SYNCED_MODE = HAS_PROC_FD ? 0o777 : 0o700;
 
-export interface ProvisionerParts {
+export interface ProvisionerDeps {
   readonly client: TrackerClient;
   readonly folders: Folders;
   readonly modes: Modes;
@@ -49,7 +44,7 @@ export interface TopSetting {
   readonly askAboveBytes: number | null;
 }
 
-export interface Outcome {
+export interface ProvisioningResult {
   readonly account: Account;
   readonly waiting: readonly WaitingGroup[];
   /** The store's directories that belong to none of its groups. */
@@ -57,15 +52,15 @@ export interface Outcome {
 }
 
 export class Provisioner {
-  readonly #parts: ProvisionerParts;
+  readonly #deps: ProvisionerDeps;
   readonly #account: Account;
   readonly #top: TopSetting;
   readonly #wait: CallSettings;
   /** The bytes that the groups just provisioned are going to fetch. */
   #claimedBytes = 0;
 
-  constructor(parts: ProvisionerParts, account: Account, top: TopSetting, wait: CallSettings) {
-    this.#parts = parts;
+  constructor(deps: ProvisionerDeps, account: Account, top: TopSetting, wait: CallSettings) {
+    this.#deps = deps;
     this.#account = account;
     this.#top = top;
     this.#wait = wait;
@@ -76,7 +71,7 @@ export class Provisioner {
    * delay the others.
    * @param acceptedId the group that the user has accepted.
    */
-  async run(acceptedId: string | null): Promise<Outcome> {
+  async run(acceptedId: string | null): Promise<ProvisioningResult> {
     const account = this.#account;
     const waiting: WaitingGroup[] = [];
     if (account.isStore) await this.#serialized(() => this.#runOnlyStored());
@@ -91,7 +86,7 @@ export class Provisioner {
 
   /** Runs work between the user's commands, and only while the user is the same. */
   #serialized<T>(work: () => Promise<T>): Promise<T | null> {
-    const { folders } = this.#parts;
+    const { folders } = this.#deps;
     return folders.serialized(async () => (folders.userId === this.#account.userId ? await work() : null));
   }
 
@@ -100,15 +95,15 @@ export class Provisioner {
    * keep their bases in case the membership returns.
    */
   async #runOnlyStored(): Promise<void> {
-    await this.#parts.folders.runOnly(({ groupId, groupMadeAt }) =>
+    await this.#deps.folders.runOnly(({ groupId, groupMadeAt }) =>
       this.#account.groups.some(
-        ({ group_id, created_at }) => group_id === groupId && !isAnother(groupMadeAt, created_at),
+        ({ group_id, created_at }) => group_id === groupId && !isDifferentGroup(groupMadeAt, created_at),
       ),
     );
   }
 
   async #consider(group: OwnGroup, isAccepted: boolean): Promise<WaitingGroup | null> {
-    const { client, folders, modes } = this.#parts;
+    const { client, folders, modes } = this.#deps;
     const { isStore } = this.#account;
     const own = folders.of(group.group_id).filter((folder) => !folder.predates(group));
     const receiver = own.find(({ record }) => record.isActive && record.mode !== 'send');
@@ -117,12 +112,12 @@ export class Provisioner {
     const totals =
       isMeasured && (await client.read('directory_totals', { group_id: group.group_id, path: '' }, this.#wait));
     const sizeBytes = totals ? totals.size : 0;
-    const room = isMeasured ? await roomAt(this.#top.path) : null;
+    const room = isMeasured ? await availableBytesAt(this.#top.path) : null;
     const arrival = decideProvisioning({
       isStore,
       isTeam: group.team,
       folder,
-      isUnasked: group.arrives_unasked,
+      isPreapproved: group.arrives_unasked,
       isAccepted,
       sizeBytes,
       askAboveBytes: this.#top.askAboveBytes,
@@ -152,11 +147,11 @@ export class Provisioner {
   }
 
   async #sync(group: OwnGroup): Promise<void> {
-    const { folders, modes } = this.#parts;
+    const { folders, modes } = this.#deps;
     const roots = folders.records.map(({ path }) => path);
     const path = await makeGroupDirectory(this.#top.path, group.display_name ?? group.group_id, roots, SYNCED_MODE);
     try {
-      await modes.arrive(group, path, 'two-way', this.#wait);
+      await modes.provision(group, path, 'two-way', this.#wait);
     } catch (error) {
       orNull(() => rmdirSync(path));
       throw error;
@@ -168,7 +163,7 @@ export class Provisioner {
    * directory that the next attempt adopts.
    */
   async #store(group: OwnGroup, before: Folder | undefined): Promise<void> {
-    const { folders, modes } = this.#parts;
+    const { folders, modes } = this.#deps;
     const top = this.#top.path;
     const from = before?.record.path;
     const roots = folders.records.map(({ path }) => path).filter((path) => path !== from);
@@ -182,13 +177,13 @@ export class Provisioner {
       if (!adopted) orNull(() => rmdirSync(path));
       throw fileError(error, path);
     }
-    await modes.arrive(group, path, 'receive', this.#wait);
+    await modes.provision(group, path, 'receive', this.#wait);
     // A directory keeps its tag until its files have left.
     if (from !== undefined && from !== path && !hasMarker(from, before!.record)) untagStoredDirectory(from);
   }
 
-  #leftovers(): Outcome['leftovers'] {
-    const { folders } = this.#parts;
+  #leftovers(): ProvisioningResult['leftovers'] {
+    const { folders } = this.#deps;
     const running = folders.all.map(({ record }) => record.path);
     const isAwaited = (one: TaggedDirectory): boolean =>
       this.#account.groups.some((group) => isOf(group, one) && !folders.receiver(group.group_id));
@@ -200,7 +195,7 @@ export class Provisioner {
 }
 
 function isOf({ group_id, created_at }: OwnGroup, tag: TaggedDirectory): boolean {
-  return tag.group_id === group_id && !isAnother(tag.created_at, created_at);
+  return tag.group_id === group_id && !isDifferentGroup(tag.created_at, created_at);
 }
 
 function waitingRow(group: OwnGroup, cause: WaitingGroup['cause'], size: number, error: MtError | null): WaitingGroup {

@@ -6,21 +6,21 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
 import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { homeDir } from '../../../codec/system/base/places.ts';
-import { hasTopMarker, markTopFolder, requireTopPlace } from '../../../codec/system/files/top-folder.ts';
+import { hasTopMarker, markTopFolder, requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
-import { type Account, type Outcome, Provisioner, type ProvisionerParts, type TopSetting } from './provisioner.ts';
+import { type Account, Provisioner, type TopSetting, type ProvisioningResult, type ProvisionerDeps } from './provisioner.ts';
 import { requireRoomForStore } from './store-room.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
 import * as fastq from 'fastq';
 
 /** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;
 
-interface TopFolderParts extends ProvisionerParts {
-  readonly settings: SettingsStore;
+interface TopFolderDeps extends ProvisionerDeps {
+  readonly settings: SettingsTable;
   readonly isStore: () => boolean;
   readonly log: Logger;
 }
@@ -34,23 +34,23 @@ export interface TopChange {
 }
 
 export class TopFolder {
-  readonly #parts: TopFolderParts;
+  readonly #deps: TopFolderDeps;
   /** Checks and changes run one at a time. */
   readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #closing = new AbortController();
   readonly #tick: Ticker;
-  #outcome: Outcome | null = null;
+  #outcome: ProvisioningResult | null = null;
   #isQueued = false;
   /** The last check has left something undone that may work later. */
   #isPending = false;
 
-  constructor(parts: TopFolderParts) {
-    this.#parts = parts;
+  constructor(deps: TopFolderDeps) {
+    this.#deps = deps;
     this.#tick = every(RETRY_MS, () => this.#isPending && this.onMemberships());
   }
 
   get setting(): TopSetting | null {
-    return this.#all().find(({ userId }) => userId === this.#parts.folders.userId) ?? null;
+    return this.#all().find(({ userId }) => userId === this.#deps.folders.userId) ?? null;
   }
 
   get state(): TopFolderStatus['state'] {
@@ -59,8 +59,8 @@ export class TopFolder {
   }
 
   /** The result of the last check; null if there was none for this user and this top folder. */
-  get outcome(): Outcome | null {
-    return this.#outcome?.account.userId === this.#parts.folders.userId ? this.#outcome : null;
+  get outcome(): ProvisioningResult | null {
+    return this.#outcome?.account.userId === this.#deps.folders.userId ? this.#outcome : null;
   }
 
   /** Queues a check, because the user may have gained or lost a group. */
@@ -73,7 +73,7 @@ export class TopFolder {
     }).catch((error: unknown) => {
       const { code } = toMtError(error);
       if (code === 'NOT_LOGGED_IN') this.#isPending = false;
-      if (code === 'INTERNAL') this.#parts.log.error({ err: error }, 'the top folder could not be checked');
+      if (code === 'INTERNAL') this.#deps.log.error({ err: error }, 'the top folder could not be checked');
     });
   }
 
@@ -89,7 +89,7 @@ export class TopFolder {
   /** Sets, changes or removes the top folder. @throws MtError */
   change({ path, askAboveBytes, isUnlessSet }: TopChange, wait: CallSettings): Promise<void> {
     return this.#serialized(async () => {
-      await this.#parts.folders.active();
+      await this.#deps.folders.active();
       const before = this.setting;
       if (path === null) return this.#store(null);
       if (isUnlessSet && path !== undefined && (await this.#isSet(path))) return;
@@ -121,7 +121,7 @@ export class TopFolder {
   }
 
   async #check(wait: CallSettings, acceptedId: string | null): Promise<void> {
-    await this.#parts.folders.active();
+    await this.#deps.folders.active();
     this.#isPending = this.setting !== null;
     if (this.#isPending) await this.#arrive(await this.#readAccount(wait), wait, acceptedId);
   }
@@ -132,17 +132,17 @@ export class TopFolder {
     this.#isPending = true;
     const wasThere = hasTopMarker(setting.path);
     const before = this.outcome?.waiting ?? [];
-    const outcome = await new Provisioner(this.#parts, account, setting, wait).run(acceptedId);
+    const outcome = await new Provisioner(this.#deps, account, setting, wait).run(acceptedId);
     for (const { group_id, error } of outcome.waiting) {
       if (error && !before.some((was) => was.group_id === group_id && was.error?.code === error.code))
-        this.#parts.log.warn({ group: group_id, code: error.code }, error.message);
+        this.#deps.log.warn({ group: group_id, code: error.code }, error.message);
     }
     this.#outcome = outcome;
     this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => cause === 'error' || cause === 'room');
   }
 
   async #readAccount(wait: CallSettings): Promise<Account> {
-    const { client, folders, isStore } = this.#parts;
+    const { client, folders, isStore } = this.#deps;
     return { userId: folders.userId!, isStore: isStore(), groups: await client.listAll('list_own_groups', {}, wait) };
   }
 
@@ -159,9 +159,9 @@ export class TopFolder {
 
   /** Creates and marks a top folder. @returns its path without symlinks. @throws MtError */
   async #make(typed: string, { isStore, groups }: Account): Promise<string> {
-    const { folders } = this.#parts;
+    const { folders } = this.#deps;
     const roots = folders.all.flatMap(({ record }) => (record.isActive ? record.path : []));
-    requireTopPlace(typed, roots, homeDir(process.env));
+    requireTopFolderLocation(typed, roots, homeDir(process.env));
     const { path } = await requireWritableDirectory(typed);
     if (folders.dataIn(path).includes(''))
       throw new MtError(
@@ -187,14 +187,14 @@ export class TopFolder {
    * files.
    */
   #store(setting: TopSetting | null): void {
-    const userId = this.#parts.folders.userId!;
+    const userId = this.#deps.folders.userId!;
     const others = this.#all().filter((one) => one.userId !== userId);
     const all = setting === null ? others : [...others, { ...setting, userId }];
-    this.#parts.settings.set('top_folders', all);
+    this.#deps.settings.set('top_folders', all);
     this.#outcome = null;
   }
 
   #all(): (TopSetting & { userId: string })[] {
-    return this.#parts.settings.get('top_folders') ?? [];
+    return this.#deps.settings.get('top_folders') ?? [];
   }
 }

@@ -13,13 +13,13 @@ import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
 import { TrackerClient, type TrackerClientOptions } from '../../network/trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';
-import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
+import { PasswordCheckCache, PASSWORD_CALL_OPTIONS } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 /** The maximum number of active sessions. Each has a connection to a tracker. */
 const ACTIVE_MAX = 512;
 
-interface BrowsersParts {
+interface BrowsersDeps {
   /** The tracker client that uses the gateway's own key. */
   readonly client: TrackerClient;
   readonly trackers: Omit<TrackerClientOptions, 'identity'>;
@@ -47,12 +47,12 @@ export interface Login {
 
 export class Browsers {
   /** The cached password checks of WebDAV clients. */
-  readonly passwords = new CheckedPasswords<Credential>();
-  readonly #parts: BrowsersParts;
+  readonly passwords = new PasswordCheckCache<Credential>();
+  readonly #deps: BrowsersDeps;
   readonly #pool = new Pool<Browser>(ACTIVE_MAX);
 
-  constructor(parts: BrowsersParts) {
-    this.#parts = parts;
+  constructor(deps: BrowsersDeps) {
+    this.#deps = deps;
   }
 
   get activeCount(): number {
@@ -65,7 +65,7 @@ export class Browsers {
    * @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, INVALID_INVITATION, NO_QUORUM …
    */
   async logIn(kind: 'browser' | 'webdav', { userId, password, visitor, name, code, otp }: Login): Promise<Credential> {
-    const { client, peers, log } = this.#parts;
+    const { client, peers, log } = this.#deps;
     if (code !== undefined) requireId('user', userId);
     if (!v.is(idSchema, userId) || !v.is(passwordSchema, password)) {
       throw new MtError('BAD_CREDENTIALS', 'The user name or the password is wrong');
@@ -75,8 +75,8 @@ export class Browsers {
     const login = { user_id: userId, password, otp, address: peers.addresses.main, browser };
     try {
       const { session } = await (code === undefined
-        ? client.command('browser_login', login, PASSWORD_WAIT)
-        : client.command('browser_join', { ...login, ...this.invitationOf(code) }, PASSWORD_WAIT));
+        ? client.command('browser_login', login, PASSWORD_CALL_OPTIONS)
+        : client.command('browser_join', { ...login, ...this.invitationOf(code) }, PASSWORD_CALL_OPTIONS));
       log.info({ user: userId, kind, visitor }, 'a member logged in');
       return { nonce, token: session, userId };
     } catch (error) {
@@ -134,7 +134,7 @@ export class Browsers {
   }
 
   async #open({ nonce, token, userId }: Credential): Promise<Browser> {
-    const { trackers, peers, log } = this.#parts;
+    const { trackers, peers, log } = this.#deps;
     const client = new TrackerClient({
       ...trackers,
       identity: await makeDaemonIdentity(Date.now(), this.#keyOf(nonce)),
@@ -150,7 +150,7 @@ export class Browsers {
   invitationOf(code: string) {
     const { id, secret, fingerprint } = decodeInvitation(code);
     refuseServerCode({ id, secret });
-    if (!this.#parts.trackers.trust.isOther(fingerprint)) return { invitation_id: id, secret };
+    if (!this.#deps.trackers.trust.isOtherCluster(fingerprint)) return { invitation_id: id, secret };
     throw new MtError(
       'INVALID_INVITATION',
       'This invitation belongs to another network',
@@ -163,6 +163,6 @@ export class Browsers {
   }
 
   #mac(purpose: string, text: string): Buffer {
-    return createHmac('sha256', this.#parts.client.identity.keyPem).update(`${purpose}\0${text}`).digest();
+    return createHmac('sha256', this.#deps.client.identity.keyPem).update(`${purpose}\0${text}`).digest();
   }
 }

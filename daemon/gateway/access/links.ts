@@ -14,7 +14,7 @@ import type { TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import type { PathPort, ReadAccess } from '../../transfers/reader/ports.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
-import { CheckedPasswords, PASSWORD_WAIT } from './passwords.ts';
+import { PasswordCheckCache, PASSWORD_CALL_OPTIONS } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 const ACTIVE_MAX = 512;
@@ -24,7 +24,7 @@ const HOLDERS_MS = 2_000;
 type Proof = NonNullable<LinkPass['proof']>;
 
 export class Links {
-  readonly passwords = new CheckedPasswords<Proof>();
+  readonly passwords = new PasswordCheckCache<Proof>();
   readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };
   readonly #pool = new Pool<{ readonly access: ReadAccess; close(): void }>(ACTIVE_MAX);
 
@@ -53,7 +53,7 @@ export class Links {
   async unlock(secret: LinkPass['secret'], password: string, visitor: string): Promise<Proof> {
     if (!v.is(passwordSchema, password)) throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
     try {
-      return (await this.#parts.client.command('unlock_link', { secret, password, visitor }, PASSWORD_WAIT)).proof;
+      return (await this.#parts.client.command('unlock_link', { secret, password, visitor }, PASSWORD_CALL_OPTIONS)).proof;
     } catch (error) {
       if (isMtError(error, 'BAD_CREDENTIALS')) this.#parts.log.warn({ kind: 'link', visitor }, 'a login failed');
       if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The password was not answered');
@@ -113,8 +113,8 @@ export class Links {
           ticket: Uint8Array.from(ticket),
           addresses: peers.allAddresses,
         };
-        const asked = await client.readFromNewPort('link_call_peer', params, wait);
-        return asked ? { ...asked.answer, from: asked.local } : client.read('link_call_peer', params, wait);
+        const fromNewPort = await client.readFromNewPort('link_call_peer', params, wait);
+        return fromNewPort ? { ...fromNewPort.answer, from: fromNewPort.local } : client.read('link_call_peer', params, wait);
       },
       watchFile: async (file, onEvent, signal) => {
         let before = '';

@@ -11,9 +11,9 @@ import { isMtError, type MtError } from '../../../codec/errors.ts';
 /**
  * Call options for a password check. The timeout is long because a busy tracker checks passwords after its other work.
  */
-export const PASSWORD_WAIT = { timeoutMs: 45_000 } as const;
+export const PASSWORD_CALL_OPTIONS = { timeoutMs: 45_000 } as const;
 const REMEMBERED_MAX = 4_096;
-export const REFUSED_MS = 60_000;
+export const REFUSAL_TTL_MS = 60_000;
 
 export interface PasswordAttempt {
   /** The account or link. */
@@ -26,11 +26,11 @@ export interface PasswordAttempt {
  * A cache of password checks. `T` is the credential that a correct password yields; the trackers still validate it at
  * each use.
  */
-export class CheckedPasswords<T extends object> {
+export class PasswordCheckCache<T extends object> {
   readonly #key = randomBytes(32);
   /** Successful checks, kept apart from the failed ones so that guesses cannot evict them. */
   readonly #verified = new LRUCache<string, T>({ max: REMEMBERED_MAX });
-  readonly #refused = new LRUCache<string, MtError>({ max: REMEMBERED_MAX, ttl: REFUSED_MS, ttlResolution: 0 });
+  readonly #refused = new LRUCache<string, MtError>({ max: REMEMBERED_MAX, ttl: REFUSAL_TTL_MS, ttlResolution: 0 });
   readonly #running = new Map<string, Promise<T>>();
 
   isVerified(attempt: PasswordAttempt): boolean {

@@ -4,7 +4,7 @@ import type { AcmeArguments } from '../process/acme-arguments.ts';
 import { AcmeError } from './transport.ts';
 
 /** Returns the message for a failed attempt. @param port the port on which the gateway listens. */
-export function explain(error: unknown, { domain, directory }: AcmeArguments, port: number): string {
+export function explainAcmeFailure(error: unknown, { domain, directory }: AcmeArguments, port: number): string {
   if (!(error instanceof AcmeError)) return `${toMtError(error).message}.`;
   const ca = `The certificate authority at ${new URL(directory).host}`;
   const why = error.message.replace(/\.$/, '');

@@ -2,7 +2,7 @@
 import { createPublicKey, hash, type KeyObject, sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { AcmeError, type Answer, parsed, problemSchema, refusal, send } from './transport.ts';
+import { AcmeError, type AcmeResponse, parseResponse, problemSchema, refusalError, sendAcmeRequest } from './transport.ts';
 
 /**
  * The maximum number of tries on `badNonce`. A CA may refuse any nonce, and its refusal carries the next one (RFC 8555
@@ -60,9 +60,9 @@ export class AcmeClient {
   #accountUrl: string | null = null;
   #nonce: string | null = null;
 
-  private constructor(directory: Answer, key: KeyObject, signal: AbortSignal) {
+  private constructor(directory: AcmeResponse, key: KeyObject, signal: AbortSignal) {
     const { crv, kty, x, y } = createPublicKey(key).export({ format: 'jwk' });
-    this.#directory = parsed(directorySchema, directory);
+    this.#directory = parseResponse(directorySchema, directory);
     this.#key = key;
     this.#jwk = { crv, kty, x, y };
     this.#signal = signal;
@@ -74,12 +74,12 @@ export class AcmeClient {
     key: KeyObject,
     signal: AbortSignal,
   ): Promise<AcmeClient> {
-    const client = new AcmeClient(await send('GET', directory, null, signal), key, signal);
+    const client = new AcmeClient(await sendAcmeRequest('GET', directory, null, signal), key, signal);
     const contact = email === null ? {} : { contact: [`mailto:${email}`] };
     const answer = await client.#post(client.#directory.newAccount, { termsOfServiceAgreed: true, ...contact });
     client.#accountUrl = locationOf(answer);
     // §7.3.1: for an account that exists, the CA ignores the request's fields.
-    const isOutdated = answer.status === 200 && !parsed(accountSchema, answer).contact.includes(`mailto:${email}`);
+    const isOutdated = answer.status === 200 && !parseResponse(accountSchema, answer).contact.includes(`mailto:${email}`);
     if (email !== null && isOutdated) await client.#post(client.#accountUrl, contact);
     return client;
   }
@@ -92,12 +92,12 @@ export class AcmeClient {
   async issue(wanted: Order): Promise<string> {
     const created = await this.#createOrder(wanted);
     const url = locationOf(created);
-    for (const authorization of parsed(orderSchema, created).authorizations)
+    for (const authorization of parseResponse(orderSchema, created).authorizations)
       await this.#authorize(authorization, wanted);
     const ready = await this.#poll(url, orderSchema, 'pending');
     if (ready.status === 'ready') await this.#post(ready.finalize, { csr: base64url(wanted.request) });
     const { status, certificate, error } = await this.#poll(url, orderSchema, 'processing');
-    if (status !== 'valid' || !certificate) throw refusal(error ?? { detail: `the order is ${status}` });
+    if (status !== 'valid' || !certificate) throw refusalError(error ?? { detail: `the order is ${status}` });
     return (await this.#post(certificate, null)).text;
   }
 
@@ -105,7 +105,7 @@ export class AcmeClient {
    * Creates an order, with `replaces` if possible (RFC 9773 §5). The CA refuses that field if another order or account
    * has the certificate, as after a crash or a restore.
    */
-  async #createOrder({ domain, replaces }: Order): Promise<Answer> {
+  async #createOrder({ domain, replaces }: Order): Promise<AcmeResponse> {
     const { newOrder, renewalInfo } = this.#directory;
     const order = { identifiers: [{ type: 'dns', value: domain }] };
     try {
@@ -119,16 +119,16 @@ export class AcmeClient {
   async #authorize(url: string, { present }: Order): Promise<void> {
     const challengeOf = ({ challenges }: v.InferOutput<typeof authorizationSchema>) =>
       challenges.find(({ type }) => type === 'tls-alpn-01');
-    const before = parsed(authorizationSchema, await this.#post(url, null));
+    const before = parseResponse(authorizationSchema, await this.#post(url, null));
     if (before.status === 'valid') return;
     const challenge = challengeOf(before);
-    if (!challenge?.token) throw refusal({ detail: 'it offers no TLS-ALPN-01 challenge' });
+    if (!challenge?.token) throw refusalError({ detail: 'it offers no TLS-ALPN-01 challenge' });
     const thumbprint = hash('sha256', JSON.stringify(this.#jwk), 'base64url');
     await present(hash('sha256', `${challenge.token}.${thumbprint}`, 'buffer'));
     if (challenge.status === 'pending') await this.#post(challenge.url, {});
     const after = await this.#poll(url, authorizationSchema, 'pending');
     if (after.status === 'valid') return;
-    const { message, type } = refusal(challengeOf(after)?.error ?? { detail: `the authorization is ${after.status}` });
+    const { message, type } = refusalError(challengeOf(after)?.error ?? { detail: `the authorization is ${after.status}` });
     throw new AcmeError('challenge', message, { type });
   }
 
@@ -140,7 +140,7 @@ export class AcmeClient {
   ): Promise<T> {
     for (let waitedMs = 0; waitedMs < POLL.totalMs; ) {
       const answer = await this.#post(url, null);
-      const resource = parsed(schema, answer);
+      const resource = parseResponse(schema, answer);
       if (resource.status !== status) return resource;
       const pauseMs = Math.min(POLL.maxMs, Math.max(POLL.minMs, answer.retryAfterMs ?? waitedMs));
       await sleep(pauseMs, null, { signal: this.#signal });
@@ -153,11 +153,11 @@ export class AcmeClient {
    * Sends a signed request, and retries on `badNonce`.
    * @param payload null reads the resource (§6.3, "POST-as-GET").
    */
-  async #post(url: string, payload: object | null): Promise<Answer> {
+  async #post(url: string, payload: object | null): Promise<AcmeResponse> {
     for (let tries = 1; ; tries++) {
-      const nonce = this.#nonce ?? (await send('HEAD', this.#directory.newNonce, null, this.#signal)).nonce;
+      const nonce = this.#nonce ?? (await sendAcmeRequest('HEAD', this.#directory.newNonce, null, this.#signal)).nonce;
       try {
-        const answer = await send('POST', url, this.#signed({ url, nonce }, payload), this.#signal);
+        const answer = await sendAcmeRequest('POST', url, this.#signed({ url, nonce }, payload), this.#signal);
         this.#nonce = answer.nonce;
         return answer;
       } catch (error) {
@@ -180,7 +180,7 @@ export class AcmeClient {
   }
 }
 
-function locationOf({ location }: Answer): string {
+function locationOf({ location }: AcmeResponse): string {
   if (location === null) throw new AcmeError('foreign', 'an answer has no Location');
   return location;
 }

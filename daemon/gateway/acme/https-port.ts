@@ -1,7 +1,7 @@
 // Chooses the gateway's port. A certificate authority connects only to port 443, which Linux reserves for root by default.
 import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
-import { reachOf } from '../../../codec/auth/link-secret.ts';
+import { urlReachability } from '../../../codec/auth/link-secret.ts';
 import { HTTPS_PORT } from '../../../codec/control/acme.ts';
 import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -11,9 +11,9 @@ import { ownHosts } from '../../base/system/network.ts';
 import type { GatewayArguments } from '../process/arguments.ts';
 
 /** The files that identify a Docker or Podman container. */
-const CONTAINER_MARKS = ['/.dockerenv', '/run/.containerenv'];
+const CONTAINER_FILES = ['/.dockerenv', '/run/.containerenv'];
 
-export interface Listening {
+export interface ListenResult {
   readonly port: number;
   /** Instructions for the administrator if the gateway could not bind port 443. */
   readonly notice?: string | undefined;
@@ -32,7 +32,7 @@ interface Server {
 export async function listenForBrowsers(
   server: Server,
   { listen, acme }: Pick<GatewayArguments, 'listen' | 'acme'>,
-): Promise<Listening> {
+): Promise<ListenResult> {
   const wanted = listen?.port ?? (acme ? HTTPS_PORT : GATEWAY_PORT_DEFAULT);
   try {
     return { port: await server.listen(listen?.host ?? null, wanted) };
@@ -54,9 +54,9 @@ export async function listenForBrowsers(
 /**
  * Reports whether the domain resolves only to public addresses of this computer, so that no router can forward a port.
  */
-export async function leadsStraightHere(domain: string): Promise<boolean> {
+export async function resolvesToOwnPublicAddress(domain: string): Promise<boolean> {
   const found = await lookup(domain, { all: true }).catch(() => []);
-  const own = ownHosts().filter((host) => reachOf(`https://${formatAddress({ host, port: HTTPS_PORT })}`) === 'public');
+  const own = ownHosts().filter((host) => urlReachability(`https://${formatAddress({ host, port: HTTPS_PORT })}`) === 'public');
   return found.length > 0 && found.every(({ address }) => own.includes(address));
 }
 
@@ -66,7 +66,7 @@ export async function leadsStraightHere(domain: string): Promise<boolean> {
  * needs.
  */
 function howToAllow(): string {
-  const where = CONTAINER_MARKS.some((path) => existsSync(path)) ? " on the container's host" : '';
+  const where = CONTAINER_FILES.some((path) => existsSync(path)) ? " on the container's host" : '';
   const command = `sudo sysctl -w net.ipv4.ip_unprivileged_port_start=${HTTPS_PORT} | sudo tee /etc/sysctl.d/mt.conf`;
   return `run this${where}, and then start again: ${command}`;
 }

@@ -2,10 +2,10 @@
 import type { X509Certificate } from 'node:crypto';
 import * as v from 'valibot';
 import { authorityKeyIdOf } from '../../../codec/auth/server-certificate.ts';
-import { parsed, send } from './transport.ts';
+import { parseResponse, sendAcmeRequest } from './transport.ts';
 
 /** The polling interval. The CA's Retry-After is followed within these limits (§4.3). */
-export const INFO_INTERVAL = { minMs: 60_000, usualMs: 6 * 3_600_000, maxMs: 24 * 3_600_000 } as const;
+export const RENEWAL_INFO_INTERVAL = { minMs: 60_000, usualMs: 6 * 3_600_000, maxMs: 24 * 3_600_000 } as const;
 
 const directorySchema = v.object({ renewalInfo: v.nullish(v.string()) });
 const timeSchema = v.pipe(v.string(), v.transform(Date.parse), v.finite());
@@ -19,7 +19,7 @@ const infoSchema = v.object({
 export interface RenewalInfo {
   /** A time in the suggested window, in Unix ms. */
   readonly renewAtMs: number;
-  readonly askAgainInMs: number;
+  readonly pollAgainInMs: number;
 }
 
 /** Returns the certificate's identifier (§4.1), or null if it has no authority key identifier. */
@@ -38,15 +38,15 @@ export async function fetchRenewalInfo(
   signal: AbortSignal,
 ): Promise<RenewalInfo | null> {
   const id = await certificateIdOf(certificate);
-  const base = id && parsed(directorySchema, await send('GET', directory, null, signal)).renewalInfo;
+  const base = id && parseResponse(directorySchema, await sendAcmeRequest('GET', directory, null, signal)).renewalInfo;
   if (!base) return null;
-  const answer = await send('GET', `${base.replace(/\/$/, '')}/${id}`, null, signal);
-  const { start, end } = parsed(infoSchema, answer).suggestedWindow;
+  const answer = await sendAcmeRequest('GET', `${base.replace(/\/$/, '')}/${id}`, null, signal);
+  const { start, end } = parseResponse(infoSchema, answer).suggestedWindow;
   // §4.2 spreads clients over the window. The fingerprint is a random number that a restart keeps.
   const fraction = Number.parseInt(certificate.fingerprint256.slice(0, 5).replace(':', ''), 16) / 2 ** 16;
-  const { minMs, usualMs, maxMs } = INFO_INTERVAL;
+  const { minMs, usualMs, maxMs } = RENEWAL_INFO_INTERVAL;
   return {
     renewAtMs: Math.round(start + fraction * (end - start)),
-    askAgainInMs: Math.min(maxMs, Math.max(minMs, answer.retryAfterMs ?? usualMs)),
+    pollAgainInMs: Math.min(maxMs, Math.max(minMs, answer.retryAfterMs ?? usualMs)),
   };
 }

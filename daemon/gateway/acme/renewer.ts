@@ -21,14 +21,14 @@ import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import type { AcmeArguments } from '../process/acme-arguments.ts';
 import { type Certificate, parseCertificate } from '../process/certificate.ts';
-import { explain } from './advice.ts';
+import { explainAcmeFailure } from './advice.ts';
 import { AcmeClient } from './client.ts';
-import { type Listening, leadsStraightHere } from './https-port.ts';
-import { certificateIdOf, fetchRenewalInfo, INFO_INTERVAL } from './renewal-info.ts';
+import { type ListenResult, resolvesToOwnPublicAddress } from './https-port.ts';
+import { certificateIdOf, fetchRenewalInfo, RENEWAL_INFO_INTERVAL } from './renewal-info.ts';
 import {
-  allowedFrom,
+  nextOrderAllowedAtMs,
   Backoff,
-  type Limits,
+  type CaLimits,
   limitsAt,
   pauseMsAfter,
   renewalTimeOf,
@@ -39,7 +39,7 @@ import { AcmeError } from './transport.ts';
 /** The interval of checks for a renewal request and of the wall clock, since timers pause while a computer sleeps. */
 const CHECK_MS = 2_000;
 
-export interface Listener extends Listening {
+export interface Listener extends ListenResult {
   setCertificate(certificate: Certificate): void;
   /**
    * Sets the TLS-ALPN-01 response.
@@ -52,9 +52,9 @@ export class Renewer {
   readonly #args: AcmeArguments;
   readonly #dataDir: string;
   readonly #log: Logger;
-  readonly #tried = Promise.withResolvers<void>();
+  readonly #firstAttempt = Promise.withResolvers<void>();
   #certificate: Certificate | null;
-  #limits: Limits;
+  #limits: CaLimits;
   #problem: string | null;
   /** The renewal time according to the certificate's own dates; 0 if a certificate is needed now. */
   #renewAtMs: number;
@@ -88,8 +88,8 @@ export class Renewer {
   }
 
   /** Resolves once the first attempt is over, or none is due. */
-  get tried(): Promise<void> {
-    return this.#tried.promise;
+  get firstAttempt(): Promise<void> {
+    return this.#firstAttempt.promise;
   }
 
   /** Runs the renewal loop until `signal` aborts. Never throws. */
@@ -99,9 +99,9 @@ export class Renewer {
     while (!signal.aborted) {
       this.#noticeRequest();
       if (this.#dueAtMs > Date.now()) {
-        this.#tried.resolve();
+        this.#firstAttempt.resolve();
         this.#reportIfHeldBack();
-        await this.#askForInfo(signal);
+        await this.#pollRenewalInfo(signal);
         await sleep(Math.max(0, Math.min(this.#dueAtMs - Date.now(), CHECK_MS)), null, { signal }).catch(() => {});
         continue;
       }
@@ -123,7 +123,7 @@ export class Renewer {
   }
 
   get #dueAtMs(): number {
-    return Math.max(this.#wantedAtMs, this.#retryAtMs, allowedFrom(this.#limits));
+    return Math.max(this.#wantedAtMs, this.#retryAtMs, nextOrderAllowedAtMs(this.#limits));
   }
 
   /** The certificate, if it comes from this CA. */
@@ -150,7 +150,7 @@ export class Renewer {
    * Polls the renewal information if that is due. Without a response, the certificate's own dates decide. RFC 9773 §4.3
    * forbids querying an expired certificate.
    */
-  async #askForInfo(signal: AbortSignal): Promise<void> {
+  async #pollRenewalInfo(signal: AbortSignal): Promise<void> {
     const issued = this.#issued;
     const info = this.#info;
     const nowMs = Date.now();
@@ -158,7 +158,7 @@ export class Renewer {
     if (!issued || issued.validToDate.getTime() < nowMs) return;
     try {
       const answer = await fetchRenewalInfo(this.#args.directory, issued, signal);
-      const { renewAtMs = Infinity, askAgainInMs = INFO_INTERVAL.maxMs } = answer ?? {};
+      const { renewAtMs = Infinity, pollAgainInMs: askAgainInMs = RENEWAL_INFO_INTERVAL.maxMs } = answer ?? {};
       this.#info = { renewAtMs, askAtMs: nowMs + askAgainInMs, backoff: new Backoff() };
       if (renewAtMs > nowMs) this.#followed.count = 0;
       else if (this.#wantedAtMs > nowMs)
@@ -169,7 +169,7 @@ export class Renewer {
         this.#report();
       }
     } catch (error) {
-      info.askAtMs = nowMs + Math.max(info.backoff.after(error), pauseMsAfter(error));
+      info.askAtMs = nowMs + Math.max(info.backoff.delayAfter(error), pauseMsAfter(error));
       this.#log.debug({ why: (error as Error).message }, 'the renewal information cannot be read');
     }
   }
@@ -177,7 +177,7 @@ export class Renewer {
   async #attempt(listener: Listener, signal: AbortSignal): Promise<void> {
     const { domain } = this.#args;
     // Such an order would only use up the CA's limit. An earlier certificate shows that a firewall rule or a proxy passes the port on.
-    if (listener.isDenied && this.#certificate === null && (await leadsStraightHere(domain))) {
+    if (listener.isDenied && this.#certificate === null && (await resolvesToOwnPublicAddress(domain))) {
       const message = `None is ordered until the gateway may listen on port 443. If this computer passes that port on to ${listener.port}, add --listen 0.0.0.0:${listener.port}`;
       throw new MtError('PERMISSION', message);
     }
@@ -219,8 +219,8 @@ export class Renewer {
     const nowMs = Date.now();
     const pauseMs = pauseMsAfter(error);
     if (pauseMs > 0) this.#limits = { ...this.#limits, paused_until: nowMs + pauseMs };
-    this.#retryAtMs = nowMs + this.#backoff.after(error);
-    this.#problem = `${this.#state} ${explain(error, this.#args, port)}`;
+    this.#retryAtMs = nowMs + this.#backoff.delayAfter(error);
+    this.#problem = `${this.#state} ${explainAcmeFailure(error, this.#args, port)}`;
   }
 
   /** Describes the current certificate, as the first sentence of a problem message. */

@@ -17,7 +17,7 @@ const PAUSE_MS_MAX = 7 * 24 * HOUR_MS;
  * The rate limit state that survives a restart. The backoff does not, so a restart retries at once after a mistake was
  * corrected.
  */
-export type Limits = Pick<CertificateStatus, 'failed_orders' | 'paused_until'>;
+export type CaLimits = Pick<CertificateStatus, 'failed_orders' | 'paused_until'>;
 
 /** Returns the time at which a third of the certificate's lifetime is left. */
 export function renewalTimeOf({ validFromDate, validToDate }: X509Certificate): number {
@@ -35,14 +35,14 @@ export function suggestionPauseMs(count: number): number {
 }
 
 /** Drops expired entries, and clamps times that were recorded before the clock was set back. */
-export function limitsAt({ failed_orders, paused_until }: Limits, nowMs: number): Limits {
+export function limitsAt({ failed_orders, paused_until }: CaLimits, nowMs: number): CaLimits {
   return {
     failed_orders: failed_orders.filter((at) => at > nowMs - HOUR_MS).map((at) => Math.min(at, nowMs)),
     paused_until: paused_until !== null && paused_until > nowMs ? Math.min(paused_until, nowMs + PAUSE_MS_MAX) : null,
   };
 }
 
-export function allowedFrom({ failed_orders, paused_until }: Limits): number {
+export function nextOrderAllowedAtMs({ failed_orders, paused_until }: CaLimits): number {
   const oldest = failed_orders.at(-FAILED_ORDERS_PER_HOUR_MAX);
   return Math.max(paused_until ?? 0, oldest === undefined ? 0 : oldest + HOUR_MS);
 }
@@ -58,7 +58,7 @@ export class Backoff {
   #refusalCount = 0;
 
   /** Counts a failure, and returns the delay before the next attempt. */
-  after(error: unknown): number {
+  delayAfter(error: unknown): number {
     const isOutage = error instanceof AcmeError && error.failure === 'unreachable';
     return isOutage ? backoffMs(AFTER_OUTAGE, this.#outageCount++) : backoffMs(AFTER_REFUSAL, this.#refusalCount++);
   }

@@ -6,9 +6,9 @@ import type { TLSSocket } from 'node:tls';
 import * as v from 'valibot';
 import packageJson from '../../../package.json' with { type: 'json' };
 
-const ANSWER_MS_MAX = 30_000;
+const RESPONSE_MS_MAX = 30_000;
 /** The size limit of a response. The largest is a chain of a few certificates. */
-const ANSWER_BYTES_MAX = 128 * 1024;
+const RESPONSE_BYTES_MAX = 128 * 1024;
 const DETAIL_LENGTH_MAX = 400;
 
 /** A problem document (RFC 8555 §6.7). */
@@ -18,17 +18,17 @@ export const problemSchema = v.object({ type: v.nullish(v.string()), detail: v.n
  * The kind of an ACME failure. `untrusted`: the CA's own certificate is not trusted. `foreign`: the response is not
  * ACME. `challenge`: the CA could not verify the name.
  */
-export type Failure = 'unreachable' | 'untrusted' | 'foreign' | 'refused' | 'challenge';
+export type AcmeFailure = 'unreachable' | 'untrusted' | 'foreign' | 'refused' | 'challenge';
 
 export class AcmeError extends Error {
-  readonly failure: Failure;
+  readonly failure: AcmeFailure;
   /** The last part of the problem's URN, such as `rateLimited`. */
   readonly type: string | null;
   readonly nonce: string | null;
   readonly retryAfterMs: number | null;
 
   constructor(
-    failure: Failure,
+    failure: AcmeFailure,
     message: string,
     more: Partial<Pick<AcmeError, 'type' | 'nonce' | 'retryAfterMs'>> = {},
   ) {
@@ -41,7 +41,7 @@ export class AcmeError extends Error {
   }
 }
 
-export interface Answer {
+export interface AcmeResponse {
   readonly status: number;
   readonly text: string;
   readonly location: string | null;
@@ -50,42 +50,42 @@ export interface Answer {
 }
 
 /** Sends one request to the CA. @throws AcmeError unless the status is 2xx. */
-export async function send(method: string, url: string, body: string | null, signal: AbortSignal): Promise<Answer> {
+export async function sendAcmeRequest(method: string, url: string, body: string | null, signal: AbortSignal): Promise<AcmeResponse> {
   const answer = await exchange(method, url, body, signal);
   const { status, text, nonce, retryAfterMs } = answer;
   if (status >= 200 && status < 300) return answer;
   const problem = v.safeParse(problemSchema, jsonOf(text));
-  const { message, type } = refusal(
+  const { message, type } = refusalError(
     problem.success && problem.output.type ? problem.output : { detail: `HTTP ${status}` },
   );
   const failure = status >= 500 ? 'unreachable' : type !== null || status === 429 ? 'refused' : 'foreign';
   throw new AcmeError(failure, message, { type: status === 429 ? 'rateLimited' : type, nonce, retryAfterMs });
 }
 
-export function parsed<T>(schema: v.GenericSchema<unknown, T>, { text }: Answer): T {
+export function parseResponse<T>(schema: v.GenericSchema<unknown, T>, { text }: AcmeResponse): T {
   const result = v.safeParse(schema, jsonOf(text));
   if (result.success) return result.output;
   throw new AcmeError('foreign', 'an answer lacks the expected fields');
 }
 
-export function refusal({ type, detail }: v.InferOutput<typeof problemSchema>): AcmeError {
+export function refusalError({ type, detail }: v.InferOutput<typeof problemSchema>): AcmeError {
   return new AcmeError('refused', detail ?? type ?? 'no reason', { type: type?.split(':').at(-1) ?? null });
 }
 
-async function exchange(method: string, url: string, body: string | null, signal: AbortSignal): Promise<Answer> {
+async function exchange(method: string, url: string, body: string | null, signal: AbortSignal): Promise<AcmeResponse> {
   if (URL.parse(url)?.protocol !== 'https:') throw new AcmeError('foreign', `${url} is no HTTPS address`);
   const headers = {
     'user-agent': `mini-torrent/${packageJson.version}`,
     ...(body !== null && { 'content-type': 'application/jose+json' }),
   };
-  const timeout = AbortSignal.timeout(ANSWER_MS_MAX);
+  const timeout = AbortSignal.timeout(RESPONSE_MS_MAX);
   const sent = request(url, { method, headers, agent: false, signal: AbortSignal.any([signal, timeout]) });
   try {
     const [response] = (await once(sent.on('error', () => {}).end(body ?? undefined), 'response')) as [IncomingMessage];
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) {
       text += chunk;
-      if (text.length > ANSWER_BYTES_MAX) throw new AcmeError('foreign', 'an answer is too large');
+      if (text.length > RESPONSE_BYTES_MAX) throw new AcmeError('foreign', 'an answer is too large');
     }
     const header = (name: string) => response.headersDistinct[name]?.[0] ?? null;
     return {

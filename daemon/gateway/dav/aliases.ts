@@ -3,7 +3,7 @@
 // there. An alias is valid only while the numbered file has the uploaded content. If an alias is lost, the client sends
 // the file once more.
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
-import { join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import type { Sqlite } from '../../storage/database/store.ts';
 
 /**
@@ -34,7 +34,7 @@ export class Aliases {
     return this.#select(directory, 'AND asked = ?', asked)[0];
   }
 
-  in(directory: number): Alias[] {
+  listIn(directory: number): Alias[] {
     return this.#select(directory, '');
   }
 
@@ -42,7 +42,7 @@ export class Aliases {
    * Records the name under which an upload was stored. An upload that kept its name needs a row only if another alias
    * would hide it.
    */
-  note(directory: number, { asked, stored, hash }: Alias): void {
+  record(directory: number, { asked, stored, hash }: Alias): void {
     const db = this.#db;
     db.transaction(() => {
       db.prepare(`DELETE ${IN_DIRECTORY} AND asked = ?`).run(this.#owner, directory, asked);
@@ -64,23 +64,23 @@ export class Aliases {
  */
 export class AliasedListing {
   readonly #byStored: ReadonlyMap<string, Alias[]>;
-  readonly #byAsked: Map<string, TreeNode | null>;
+  readonly #byRequestedName: Map<string, TreeNode | null>;
 
   constructor(aliases: readonly Alias[]) {
     this.#byStored = Map.groupBy(aliases, ({ stored }) => stored);
-    this.#byAsked = new Map(aliases.map(({ asked }) => [asked, null]));
+    this.#byRequestedName = new Map(aliases.map(({ asked }) => [asked, null]));
   }
 
   page(nodes: readonly TreeNode[], isLast: boolean): TreeNode[] {
     const unchanged: TreeNode[] = [];
     for (const node of nodes) {
-      const name = lastName(node.path);
+      const name = leafName(node.path);
       const aliases = this.#byStored.get(name)?.filter(({ hash }) => node.kind === 'file' && node.hash === hash) ?? [];
-      for (const { asked } of aliases) this.#byAsked.set(asked, { ...node, path: join(parentOf(node.path), asked) });
+      for (const { asked } of aliases) this.#byRequestedName.set(asked, { ...node, path: join(parentOf(node.path), asked) });
       if (aliases.length > 0) continue;
-      if (this.#byAsked.has(name)) this.#byAsked.set(name, this.#byAsked.get(name) ?? node);
+      if (this.#byRequestedName.has(name)) this.#byRequestedName.set(name, this.#byRequestedName.get(name) ?? node);
       else unchanged.push(node);
     }
-    return isLast ? [...unchanged, ...this.#byAsked.values()].filter((node) => node !== null) : unchanged;
+    return isLast ? [...unchanged, ...this.#byRequestedName.values()].filter((node) => node !== null) : unchanged;
   }
 }

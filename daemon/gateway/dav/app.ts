@@ -2,8 +2,8 @@
 import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { isBelow, join, lastName } from '../../../codec/group-path.ts';
-import type { AppEdit, AppStat, AppView, Expected } from '../../../codec/tracker/app-rpc.ts';
+import { isBelow, join, leafName } from '../../../codec/group-path.ts';
+import type { AppEdit, AppStat, AppView, PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
@@ -12,8 +12,8 @@ import type { Sqlite } from '../../storage/database/store.ts';
 import type { GroupTree } from '../../transfers/reader/group-tree.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { RouteContext } from '../http/context.ts';
-import { TIMES } from '../http/limits.ts';
-import { ignored, ignoreRulesOf } from '../http/member-api.ts';
+import { TIMEOUTS } from '../http/limits.ts';
+import { ignoredPathError, ignoreRulesOf } from '../http/member-api.ts';
 import { gitignoresAbove } from '../http/member-uploads.ts';
 import { Aliases } from './aliases.ts';
 import { DavRefusal } from './refusals.ts';
@@ -22,11 +22,11 @@ import { DavRefusal } from './refusals.ts';
 export interface Publication {
   readonly directory: number;
   readonly name: string;
-  readonly expect: Expected;
+  readonly expect: PathPrecondition;
   readonly mtime_ms: number;
 }
 
-interface AppParts {
+interface AppDeps {
   readonly context: RouteContext;
   readonly db: Sqlite;
   readonly secret: LinkPass['secret'];
@@ -36,7 +36,7 @@ interface AppParts {
 }
 
 /** The access of one request through an app password. Paths are relative to the password's directory, which is ''. */
-export class App {
+export class AppAccess {
   readonly context: RouteContext;
   readonly view: AppView;
   /** Identifies the password. It is not secret. */
@@ -53,7 +53,7 @@ export class App {
   readonly #access: ReadAccess;
   #rules: IgnoreRules | undefined;
 
-  constructor({ context, db, secret, view, access, signal }: AppParts) {
+  constructor({ context, db, secret, view, access, signal }: AppDeps) {
     this.context = context;
     this.view = view;
     this.owner = hexOf(hashLinkSecret(secret));
@@ -114,7 +114,7 @@ export class App {
       request && { request },
     );
     if (stored !== undefined)
-      this.aliases.note(publication.directory, {
+      this.aliases.record(publication.directory, {
         asked: publication.name,
         stored,
         hash: hexOf(manifestHash(manifest)),
@@ -124,10 +124,10 @@ export class App {
   }
 
   /** Refuses an ignored path, which members' folders would never fetch. @throws MtError */
-  async requireSynced(path: string, isDirectory: boolean): Promise<void> {
+  async requireNotIgnored(path: string, isDirectory: boolean): Promise<void> {
     const rule = await this.ignoredBy(path, isDirectory);
     if (rule !== null)
-      throw new MtError('FORBIDDEN', ignored(this.groupPathOf(path), rule).message, 'Choose another name.');
+      throw new MtError('FORBIDDEN', ignoredPathError(this.groupPathOf(path), rule).message, 'Choose another name.');
   }
 
   /**
@@ -141,12 +141,12 @@ export class App {
   }
 
   get #wait() {
-    return { signal: this.signal, timeoutMs: TIMES.trackersMs };
+    return { signal: this.signal, timeoutMs: TIMEOUTS.trackersMs };
   }
 }
 
 /** Returns the entry id of a new name's parent directory. @throws DavRefusal if the parent does not exist. */
 export function requireParent({ path, directory }: Pick<AppStat, 'directory'> & { readonly path: string }): number {
   if (directory !== null) return directory;
-  throw new DavRefusal(409, `There is no directory that can take "${lastName(path)}"`, 'Make it first.');
+  throw new DavRefusal(409, `There is no directory that can take "${leafName(path)}"`, 'Make it first.');
 }

@@ -2,15 +2,15 @@
 // published.
 import { manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { join, lastName, parentOf } from '../../../codec/group-path.ts';
-import type { Expected } from '../../../codec/tracker/app-rpc.ts';
+import { join, leafName, parentOf } from '../../../codec/group-path.ts';
+import type { PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody } from '../http/exchange.ts';
-import { differsInCase } from '../http/member-uploads.ts';
+import { caseCollisionError } from '../http/member-uploads.ts';
 import { requireParent } from './app.ts';
-import { exists, isFileOrFree, type Place } from './places.ts';
-import { DavRefusal, nothingThere } from './refusals.ts';
-import type { Content } from './staged-files.ts';
+import { exists, isFileOrFree, type DavResource } from './places.ts';
+import { DavRefusal, notFoundError } from './refusals.ts';
+import type { FileContent } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 import { etagOfHash, type WriteRequest } from './write-request.ts';
 
@@ -18,7 +18,7 @@ export async function put(request: WriteRequest): Promise<void> {
   const { exchange } = request;
   requireWholeBody(exchange);
   const mtimeMs = parseMtime('X-OC-Mtime', request.header('x-oc-mtime'));
-  const place = await request.place();
+  const place = await request.resource();
   if (!isFileOrFree(place)) throw new DavRefusal(405, `"${place.path}" is no plain file`);
   await requireUsableName(request, place, 'file');
   await request.requireConditions(place);
@@ -28,30 +28,30 @@ export async function put(request: WriteRequest): Promise<void> {
     mtimeMs: mtimeMs ?? Date.now(),
     body: () => bodyOf(exchange),
   };
-  const etag = await store(request, place, content, request.expectedAt(place, 'own'));
-  request.answer(exists(place) ? 204 : 201, { etag, ...(mtimeMs !== undefined && { 'x-oc-mtime': 'accepted' }) });
+  const etag = await storeFile(request, place, content, request.expectedAt(place, 'own'));
+  request.respond(exists(place) ? 204 : 201, { etag, ...(mtimeMs !== undefined && { 'x-oc-mtime': 'accepted' }) });
 }
 
 export async function mkcol(request: WriteRequest): Promise<void> {
   if (contentLengthOf(request.exchange)) throw new DavRefusal(415, 'MKCOL takes no body');
-  const place = await request.place();
+  const place = await request.resource();
   const taken = () => new DavRefusal(405, `"${place.path}" exists already`);
   if (exists(place)) throw taken();
   await requireUsableName(request, place, 'directory');
   await request.requireConditions(place);
   await makeDirectory(request, place.path).catch(async (error: unknown) => {
     // Parallel uploads each make their directory, and carry on after 405.
-    throw exists(await request.placeAt(place.path)) ? taken() : error;
+    throw exists(await request.resourceAt(place.path)) ? taken() : error;
   });
-  request.answer(201);
+  request.respond(201);
 }
 
 export async function remove(request: WriteRequest): Promise<void> {
-  const place = await request.place();
-  if (!exists(place)) throw nothingThere();
+  const place = await request.resource();
+  if (!exists(place)) throw notFoundError();
   await request.requireConditions(place);
-  await clear(request, place, request.expectedAt(place, 'own'));
-  request.answer(204);
+  await removeResource(request, place, request.expectedAt(place, 'own'));
+  request.respond(204);
 }
 
 /**
@@ -61,7 +61,7 @@ export async function remove(request: WriteRequest): Promise<void> {
  */
 export async function requireUsableName(
   request: WriteRequest,
-  place: Place,
+  place: DavResource,
   kind: 'file' | 'directory',
   from?: string,
 ): Promise<void> {
@@ -69,10 +69,10 @@ export async function requireUsableName(
   const { path, similar } = place;
   requireParent(place);
   if (isStaged(request, path, kind)) return;
-  await app.requireSynced(path, kind === 'directory');
+  await app.requireNotIgnored(path, kind === 'directory');
   // The trackers give the file a numbered name on a collision.
   if (app.view.add && kind === 'file') return;
-  if (similar !== null && join(parentOf(path), similar) !== from) throw differsInCase(similar);
+  if (similar !== null && join(parentOf(path), similar) !== from) throw caseCollisionError(similar);
 }
 
 export function isStaged({ app, files }: WriteRequest, path: string, kind: 'file' | 'directory'): boolean {
@@ -81,15 +81,15 @@ export function isStaged({ app, files }: WriteRequest, path: string, kind: 'file
 
 export async function makeDirectory(request: WriteRequest, path: string): Promise<void> {
   if (!isStaged(request, path, 'directory')) return await request.app.edit({ op: 'mkdir', path });
-  await request.files.makeDirectory(requireParent(await request.placeAt(path)), path);
+  await request.files.makeDirectory(requireParent(await request.resourceAt(path)), path);
 }
 
 /** Publishes a file, or stages it if it has a temporary name. @returns its entity tag. */
-export async function store(
+export async function storeFile(
   { app, files }: WriteRequest,
-  place: Place,
-  content: Content,
-  expect: Expected,
+  place: DavResource,
+  content: FileContent,
+  expect: PathPrecondition,
 ): Promise<string> {
   const { path } = place;
   // A file manager sends an empty file before the content. Under a taken name, each of the two would get a number.
@@ -110,7 +110,7 @@ export async function store(
     signal,
     publish: (manifest) => {
       hash = hexOf(manifestHash(manifest));
-      return app.publish({ directory, name: lastName(path), expect, mtime_ms: content.mtimeMs }, manifest);
+      return app.publish({ directory, name: leafName(path), expect, mtime_ms: content.mtimeMs }, manifest);
     },
   });
   // The staged file is a placeholder, or the group's rules have changed since it was staged.
@@ -119,7 +119,7 @@ export async function store(
 }
 
 /** Removes a resource with its lock and staged files. The group's files go to the Trash. */
-export async function clear(request: WriteRequest, place: Place, expect: Expected): Promise<void> {
+export async function removeResource(request: WriteRequest, place: DavResource, expect: PathPrecondition): Promise<void> {
   const { path, entry, staged, below } = place;
   const { app, files } = request;
   if (path === '') throw new MtError('FORBIDDEN', 'An app password cannot remove its own directory');

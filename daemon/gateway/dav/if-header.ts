@@ -37,11 +37,11 @@ export function parseIf(header: string): IfList[] {
 }
 
 /** Reports whether all conditions of a list hold. @param state the lock token and entity tag of the list's resource. */
-export function holds({ conditions }: IfList, state: Readonly<Record<Condition['kind'], string | undefined>>): boolean {
+export function isSatisfied({ conditions }: IfList, state: Readonly<Record<Condition['kind'], string | undefined>>): boolean {
   return conditions.every(({ isNegated, kind, value }) => (state[kind] === value) !== isNegated);
 }
 
-export function mentions(lists: readonly IfList[], kind: Condition['kind'], value?: string): boolean {
+export function hasCondition(lists: readonly IfList[], kind: Condition['kind'], value?: string): boolean {
   return lists.some(({ conditions }) =>
     conditions.some((one) => one.kind === kind && one.value === (value ?? one.value)),
   );

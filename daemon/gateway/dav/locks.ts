@@ -6,30 +6,30 @@ import { EXCLUSIVE_WRITE } from '../../../codec/http/propfind.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { readBody } from '../../../codec/http/webdav.ts';
 import { childOf, escapeXml, parseXml, XML_START, XML_TYPE, type XmlElement } from '../../../codec/http/xml.ts';
-import { onlyAdds } from '../../../codec/tracker/app-rpc.ts';
+import { addOnlyError } from '../../../codec/tracker/app-rpc.ts';
 import { pathOf } from '../http/exchange.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
-import { requireUsableName, store } from './edits.ts';
+import { requireUsableName, storeFile } from './edits.ts';
 import type { DavLock } from './lock-table.ts';
-import { exists, isFileOrFree, type Place } from './places.ts';
+import { exists, isFileOrFree, type DavResource } from './places.ts';
 import { DavRefusal } from './refusals.ts';
 import { emptyContent } from './staged-files.ts';
-import { lockedBy, type WriteRequest } from './write-request.ts';
+import { lockedError, type WriteRequest } from './write-request.ts';
 
 const HOLDER_LENGTH_MAX = 256;
 
 export async function lock(request: WriteRequest): Promise<void> {
   const { exchange } = request;
-  exchange.askForBody();
+  exchange.sendContinue();
   const info = parseXml(await readBody(exchange.request), 'lockinfo');
-  const place = await request.place();
+  const place = await request.resource();
   if (!isFileOrFree(place) || (info && !childOf(childOf(info, 'lockscope'), 'exclusive')))
     throw new MtError('FORBIDDEN', 'Only exclusive locks of files are offered');
   await request.requireConditions(place);
   const seconds = Number(/^Second-(\d{1,10})\b/i.exec(request.header('timeout') ?? '')?.[1]);
-  const lifeMs = Math.min(seconds * 1_000 || Infinity, DAV_LIMITS.lockMs);
-  const granted = info ? await take(request, place, holderOf(info), lifeMs) : await refresh(request, place, lifeMs);
-  const active = activeXml(request, { ...granted, lifeMs });
+  const ttlMs = Math.min(seconds * 1_000 || Infinity, DAV_LIMITS.lockMs);
+  const granted = info ? await take(request, place, holderOf(info), ttlMs) : await refresh(request, place, ttlMs);
+  const active = activeXml(request, { ...granted, ttlMs });
   if (info) exchange.response.setHeader('lock-token', `<${granted.token}>`);
   const body = `${XML_START}<D:prop xmlns:D="DAV:"><D:lockdiscovery>${active}</D:lockdiscovery></D:prop>\n`;
   sendBody(exchange.response, exists(place) ? 200 : 201, XML_TYPE, body);
@@ -38,16 +38,16 @@ export async function lock(request: WriteRequest): Promise<void> {
 export async function unlock(request: WriteRequest): Promise<void> {
   const token = request.header('lock-token')?.replace(/^<(.*)>$/, '$1');
   if (token === undefined) throw new DavRefusal(400, 'UNLOCK needs a Lock-Token header');
-  const place = await request.place();
+  const place = await request.resource();
   const held = request.lockOf(place);
   if (held?.token !== token || held.owner !== request.app.owner)
     throw new DavRefusal(409, 'The file has no lock with this token');
-  await release(request, place, held);
-  request.answer(204);
+  await releaseLock(request, place, held);
+  request.respond(204);
 }
 
 /** Releases a lock. @param place the current location of the locked file. */
-export async function release(request: WriteRequest, place: Place, held: DavLock): Promise<void> {
+export async function releaseLock(request: WriteRequest, place: DavResource, held: DavLock): Promise<void> {
   if (request.lockableAt(place) && request.lockOf(place)?.token === held.token)
     await request.app.edit({ op: 'unlock', path: place.path });
   request.locks.remove(held);
@@ -58,58 +58,58 @@ export async function release(request: WriteRequest, place: Place, held: DavLock
  * names its user.
  */
 export async function discoverLocks(request: WriteRequest): Promise<string> {
-  const place = await request.placeToRead();
+  const place = await request.resourceToRead();
   const held = request.lockOf(place);
   const group = place.entry?.lock;
-  const lifeMs = ((held ?? group)?.expires_at ?? 0) - Date.now();
-  if (held?.owner === request.app.owner) return activeXml(request, { ...held, lifeMs });
+  const ttlMs = ((held ?? group)?.expires_at ?? 0) - Date.now();
+  if (held?.owner === request.app.owner) return activeXml(request, { ...held, ttlMs });
   // The user's own lock from `mt lock` does not stand in the way.
   const isObstacle = group && (held || group.automatic || group.user_id !== request.app.view.user_id);
-  return isObstacle ? activeXml(request, { token: null, holder: escapeXml(group.user_id), lifeMs }) : '';
+  return isObstacle ? activeXml(request, { token: null, holder: escapeXml(group.user_id), ttlMs }) : '';
 }
 
-async function take(request: WriteRequest, first: Place, holder: string, lifeMs: number): Promise<DavLock> {
+async function take(request: WriteRequest, first: DavResource, holder: string, ttlMs: number): Promise<DavLock> {
   const { app, locks } = request;
   const { path } = first;
   // File managers lock a new file before they fill it.
-  if (app.view.add && first.entry && first.entry.own !== 'empty') throw onlyAdds();
+  if (app.view.add && first.entry && first.entry.own !== 'empty') throw addOnlyError();
   const isFree = (held: DavLock | undefined) => !held || (held.owner === app.owner && held.is_vacated === 1);
   const before = request.lockOf(first);
   const group = first.entry?.lock;
   // An automatic lock without a token belongs to a document that is open in a folder. Refuse even if it is this user's,
   // since UNLOCK would release it.
-  if (!isFree(before) || (!before && group?.automatic)) throw lockedBy(group?.user_id ?? app.view.user_id, first);
+  if (!isFree(before) || (!before && group?.automatic)) throw lockedError(group?.user_id ?? app.view.user_id, first);
   if (!exists(first)) {
     // Locking an unmapped URL creates an empty file (RFC 4918 §7.3).
     await requireUsableName(request, first, 'file');
-    await store(request, first, emptyContent(), 'nothing');
+    await storeFile(request, first, emptyContent(), 'nothing');
   }
   const isInGroup = !app.view.add && (first.entry !== null || !(first.staged || request.files.kindOf(path)));
-  if (isInGroup) await app.edit({ op: 'lock', path, life_ms: lifeMs });
-  const place = await request.placeAt(path);
+  if (isInGroup) await app.edit({ op: 'lock', path, life_ms: ttlMs });
+  const place = await request.resourceAt(path);
   // The trackers grant a user's lock to each of two requests that overlap.
-  if (!isFree(request.lockOf(place))) throw lockedBy(app.view.user_id, place);
+  if (!isFree(request.lockOf(place))) throw lockedError(app.view.user_id, place);
   const since = request.lockableAt(place)?.lock?.since ?? null;
   if (isInGroup ? place.entry?.lock?.user_id !== app.view.user_id : !exists(place))
     throw new DavRefusal(409, `"${path}" changed while it was being locked`);
   const taken = {
-    resource: request.resourceOf(place),
+    resource: request.lockKeyOf(place),
     owner: app.owner,
     token: newToken(),
     holder,
     since,
-    expires_at: Date.now() + lifeMs,
+    expires_at: Date.now() + ttlMs,
     is_vacated: 0,
   };
   locks.save(taken);
   return taken;
 }
 
-async function refresh(request: WriteRequest, place: Place, lifeMs: number): Promise<DavLock> {
+async function refresh(request: WriteRequest, place: DavResource, ttlMs: number): Promise<DavLock> {
   const held = request.lockOf(place);
   if (!held || !request.hasToken(held)) throw new DavRefusal(412, 'The file has no lock with this token');
-  if (request.lockableAt(place)) await request.app.edit({ op: 'lock', path: place.path, life_ms: lifeMs });
-  const refreshed = { ...held, expires_at: Date.now() + lifeMs };
+  if (request.lockableAt(place)) await request.app.edit({ op: 'lock', path: place.path, life_ms: ttlMs });
+  const refreshed = { ...held, expires_at: Date.now() + ttlMs };
   request.locks.save(refreshed);
   return refreshed;
 }
@@ -132,11 +132,11 @@ function holderOf(info: XmlElement): string {
 
 function activeXml(
   { exchange }: WriteRequest,
-  { token, holder, lifeMs }: { token: string | null; holder: string; lifeMs: number },
+  { token, holder, ttlMs }: { token: string | null; holder: string; ttlMs: number },
 ): string {
   return [
     `<D:activelock>${EXCLUSIVE_WRITE}<D:depth>0</D:depth><D:owner>${holder}</D:owner>`,
-    `<D:timeout>Second-${Math.max(1, Math.ceil(lifeMs / 1_000))}</D:timeout>`,
+    `<D:timeout>Second-${Math.max(1, Math.ceil(ttlMs / 1_000))}</D:timeout>`,
     token === null ? '' : `<D:locktoken><D:href>${token}</D:href></D:locktoken>`,
     `<D:lockroot><D:href>${escapeXml(pathOf(exchange))}</D:href></D:lockroot></D:activelock>`,
   ].join('');

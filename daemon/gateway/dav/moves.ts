@@ -7,30 +7,30 @@
 //
 // A staged directory moves file by file. One of the group's really moves, also to a staged name, since a copy could be of any size.
 import { PassThrough } from 'node:stream';
-import { contentGone, type FileNode, type FileTree, pagesIn, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { contentGoneError, type FileNode, type FileTree, directoryPages, type TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
-import { type Expected, onlyAdds } from '../../../codec/tracker/app-rpc.ts';
+import { type PathPrecondition, addOnlyError } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireParent } from './app.ts';
-import { clear, isStaged, makeDirectory, requireUsableName, store } from './edits.ts';
-import { release } from './locks.ts';
-import { exists, isFileOrFree, type Place } from './places.ts';
-import { DavRefusal, nothingThere } from './refusals.ts';
-import { type Content, isCopy, nodeOf, type Slot } from './staged-files.ts';
+import { removeResource, isStaged, makeDirectory, requireUsableName, storeFile } from './edits.ts';
+import { releaseLock } from './locks.ts';
+import { exists, isFileOrFree, type DavResource } from './places.ts';
+import { DavRefusal, notFoundError } from './refusals.ts';
+import { type FileContent, isCopy, stagedNodeOf, type StagedName } from './staged-files.ts';
 import { isBackupName, type StagedKind } from './staged-names.ts';
 import type { WriteRequest } from './write-request.ts';
 
 export async function move(request: WriteRequest): Promise<void> {
   const [from, to] = await placesOf(request);
-  if (!exists(from)) throw nothingThere();
+  if (!exists(from)) throw notFoundError();
   // The trackers would not see a move to a staged name.
-  if (request.app.view.add && from.entry) throw onlyAdds();
+  if (request.app.view.add && from.entry) throw addOnlyError();
   const lock = request.lockOf(from);
   const kind = await stagedKindAfterMove(request, from, to);
-  const admit = async (): Promise<Expected> => {
+  const admit = async (): Promise<PathPrecondition> => {
     if (!kind) await requireUsableName(request, to, isFileOrFree(from) ? 'file' : 'directory', from.path);
     const expect = await admitted(request, from, to);
     request.requireUnlocked(from);
@@ -44,8 +44,8 @@ export async function move(request: WriteRequest): Promise<void> {
   else await moveEntry(request, from, to, await admit());
   // RFC 4918 §7.6: a lock does not move with its file.
   if (lock && kind && from.entry) request.locks.save({ ...lock, is_vacated: 1 });
-  else if (lock) await release(request, await request.placeAt(to.path), lock);
-  request.answer(exists(to) ? 204 : 201);
+  else if (lock) await releaseLock(request, await request.resourceAt(to.path), lock);
+  request.respond(exists(to) ? 204 : 201);
 }
 
 /**
@@ -59,37 +59,37 @@ export async function copy(request: WriteRequest): Promise<void> {
   if (from.below.size > 0) throw new MtError('FORBIDDEN', 'A temporary directory cannot be copied', 'Copy its files.');
   // A symlink may lead into the destination, and the copy must not meet itself.
   const tree = await app.frozenTree();
-  const top = from.staged ? nodeOf(from.staged, from.path) : await tree.find(from.entryPath, app.signal);
+  const top = from.staged ? stagedNodeOf(from.staged, from.path) : await tree.find(from.entryPath, app.signal);
   await requireUsableName(request, to, top.kind);
   const expect = await admitted(request, from, to);
   if (top.kind === 'file') {
     const content = contentOf(from.staged ? files : tree, top, app.signal);
     if (to.entry && to.entry.kind !== 'file') requireAvailable([top]);
-    await store(
+    await storeFile(
       request,
       to,
       { ...content, isCopy: !from.staged || isCopy(from.staged) },
       await clearUnlessFile(request, to, expect),
     );
-    return request.answer(exists(to) ? 204 : 201);
+    return request.respond(exists(to) ? 204 : 201);
   }
   const below = depth === '0' ? [] : await nodesBelow(tree, top, app.signal);
   const copies = below.map((node) => ({ node, path: to.path + node.path.slice(from.path.length) }));
   for (const { node, path } of copies) {
-    if (!isStaged(request, path, node.kind)) await app.requireSynced(path, node.kind === 'directory');
+    if (!isStaged(request, path, node.kind)) await app.requireNotIgnored(path, node.kind === 'directory');
   }
   requireAvailable(exists(to) ? below : []);
-  if (exists(to)) await clear(request, to, expect);
+  if (exists(to)) await removeResource(request, to, expect);
   for (const { node, path } of [{ node: top, path: to.path }, ...copies]) {
     app.signal.throwIfAborted();
     if (node.kind === 'directory') await makeDirectory(request, path);
-    else await store(request, await request.placeAt(path), contentOf(tree, node, app.signal), 'nothing');
+    else await storeFile(request, await request.resourceAt(path), contentOf(tree, node, app.signal), 'nothing');
   }
-  request.answer(exists(to) ? 204 : 201);
+  request.respond(exists(to) ? 204 : 201);
 }
 
-async function placesOf(request: WriteRequest): Promise<[from: Place, to: Place]> {
-  const from = await (request.exchange.request.method === 'COPY' ? request.placeToRead() : request.place());
+async function placesOf(request: WriteRequest): Promise<[from: DavResource, to: DavResource]> {
+  const from = await (request.exchange.request.method === 'COPY' ? request.resourceToRead() : request.resource());
   const to = await request.destination();
   if (from.path !== to.path && !isBelow(from.path, to.path) && !isBelow(to.path, from.path)) return [from, to];
   throw new MtError('FORBIDDEN', 'The source and the destination are the same, or one contains the other');
@@ -99,7 +99,7 @@ async function placesOf(request: WriteRequest): Promise<[from: Place, to: Place]
  * Returns how the destination is staged, or null if it is published. An ignored backup name is staged too: if it were
  * refused, vim on rclone's mount would delete the document and lose the edit.
  */
-async function stagedKindAfterMove({ app, files }: WriteRequest, from: Place, to: Place): Promise<StagedKind | null> {
+async function stagedKindAfterMove({ app, files }: WriteRequest, from: DavResource, to: DavResource): Promise<StagedKind | null> {
   if (!isFileOrFree(from)) return null;
   const kind = files.kindOf(to.path);
   if (kind || !from.entry || !isBackupName(to.path)) return kind;
@@ -107,7 +107,7 @@ async function stagedKindAfterMove({ app, files }: WriteRequest, from: Place, to
 }
 
 /** Checks the conditions and the destination. @returns what the trackers must find there. */
-async function admitted(request: WriteRequest, from: Place, to: Place): Promise<Expected> {
+async function admitted(request: WriteRequest, from: DavResource, to: DavResource): Promise<PathPrecondition> {
   const overwrite = request.header('overwrite')?.toUpperCase() ?? 'T';
   if (overwrite !== 'T' && overwrite !== 'F') throw new DavRefusal(400, 'Overwrite must be T or F');
   await request.requireConditions(from, to);
@@ -119,11 +119,11 @@ async function admitted(request: WriteRequest, from: Place, to: Place): Promise<
   return overwrite === 'F' ? (entry?.hash ?? 'nothing') : request.expectedAt(to, 'destination');
 }
 
-async function moveEntry(request: WriteRequest, from: Place, to: Place, to_expect: Expected): Promise<void> {
+async function moveEntry(request: WriteRequest, from: DavResource, to: DavResource, to_expect: PathPrecondition): Promise<void> {
   const { app, files } = request;
   const edit = { op: 'move', path: from.path, expect: request.expectedAt(from, 'own'), to: to.path } as const;
   if (isStaged(request, to.path, 'directory')) {
-    await app.requireSynced(to.path, true);
+    await app.requireNotIgnored(to.path, true);
     await ensureDirectory(request, parentOf(to.path));
   }
   try {
@@ -131,32 +131,32 @@ async function moveEntry(request: WriteRequest, from: Place, to: Place, to_expec
   } catch (error) {
     // The trackers have found no other obstacle.
     if (!isMtError(error, 'FILE_EXISTS') || !to.entry) throw error;
-    await clear(request, to, to_expect);
+    await removeResource(request, to, to_expect);
     await app.edit({ ...edit, to_expect: 'nothing' });
   }
   if (to.staged) await files.remove(to.staged);
 }
 
 /** Moves a staged directory file by file. After a failure, the files that have not moved are still staged. */
-async function moveStagedDirectory(request: WriteRequest, from: Place, to: Place, expect: Expected): Promise<void> {
+async function moveStagedDirectory(request: WriteRequest, from: DavResource, to: DavResource, expect: PathPrecondition): Promise<void> {
   const { app, files } = request;
   const moves = [...from.below].map(([relative, staged]) => ({ path: join(to.path, relative), staged }));
   for (const { path } of moves) {
-    if (!isStaged(request, parentOf(path), 'directory')) await app.requireSynced(parentOf(path), true);
-    if (lastName(path) !== '' && !isStaged(request, path, 'file')) await app.requireSynced(path, false);
+    if (!isStaged(request, parentOf(path), 'directory')) await app.requireNotIgnored(parentOf(path), true);
+    if (leafName(path) !== '' && !isStaged(request, path, 'file')) await app.requireNotIgnored(path, false);
   }
   if (from.entry) await moveEntry(request, from, to, expect);
-  else if (exists(to)) await clear(request, to, expect);
+  else if (exists(to)) await removeResource(request, to, expect);
   for (const { path, staged } of moves) {
     const parent = parentOf(path);
-    const isMarker = lastName(path) === '';
+    const isMarker = leafName(path) === '';
     if (!isStaged(request, parent, 'directory')) await ensureDirectory(request, parent);
     else if (isMarker) await makeDirectory(request, parent);
     if (isMarker) {
       await files.remove(staged);
       continue;
     }
-    const directory = requireParent(await request.placeAt(path));
+    const directory = requireParent(await request.resourceAt(path));
     const kind = files.kindOf(path);
     if (kind) await files.rename(staged, { path, directory, kind });
     else await files.publish(staged, { path, directory }, async () => 'nothing');
@@ -172,16 +172,16 @@ async function ensureDirectory(request: WriteRequest, path: string): Promise<voi
 
 async function moveToStaged(
   request: WriteRequest,
-  { path, entry, staged }: Place,
-  to: Place,
-  slot: Slot,
+  { path, entry, staged }: DavResource,
+  to: DavResource,
+  slot: StagedName,
 ): Promise<void> {
   const { app, files } = request;
   if (!isFileOrFree(to)) throw new MtError('FILE_EXISTS', `"${to.path}" exists already, and is not a file`);
   if (staged) return await files.rename(staged, slot);
   const tree = app.tree();
   const node = await tree.find(path, app.signal);
-  if (node.kind !== 'file') throw nothingThere();
+  if (node.kind !== 'file') throw notFoundError();
   await files.put(slot, contentOf(tree, node, app.signal), { entry: entry!.id, hash: node.hash });
 }
 
@@ -191,14 +191,14 @@ async function moveToStaged(
  */
 async function publishStaged(
   request: WriteRequest,
-  from: Place,
-  to: Place,
-  admit: () => Promise<Expected>,
+  from: DavResource,
+  to: DavResource,
+  admit: () => Promise<PathPrecondition>,
 ): Promise<void> {
   const target = { directory: requireParent(to), path: to.path };
   const prepare = async () => await clearUnlessFile(request, to, await admit());
   const { directory, name } = await request.files.publish(from.staged!, target, prepare);
-  if (directory !== target.directory || name !== lastName(to.path))
+  if (directory !== target.directory || name !== leafName(to.path))
     throw new MtError('NO_SUCH_FILE', `An earlier request has moved this file to "${name}"`);
   if (to.staged) await request.files.remove(to.staged);
 }
@@ -207,19 +207,19 @@ async function publishStaged(
  * Removes the destination unless it is a file, which gets a new version instead.
  * @returns what the trackers must then find.
  */
-async function clearUnlessFile(request: WriteRequest, place: Place, expect: Expected): Promise<Expected> {
+async function clearUnlessFile(request: WriteRequest, place: DavResource, expect: PathPrecondition): Promise<PathPrecondition> {
   if (isFileOrFree(place)) return expect;
-  await clear(request, place, expect);
+  await removeResource(request, place, expect);
   return 'nothing';
 }
 
 /**
  * Checks that the nodes' content is available, before a destination is removed for them.
- * @throws MtError NO_SEEDERS, `contentGone`
+ * @throws MtError NO_SEEDERS, `contentGoneError`
  */
 function requireAvailable(nodes: readonly TreeNode[]): void {
   for (const { path, availability } of nodes) {
-    if (availability === 'gone') throw contentGone(path);
+    if (availability === 'gone') throw contentGoneError(path);
     if (availability === 'offline')
       throw new MtError('NO_SEEDERS', `No computer that has "${path}" is online`, 'Try again later.');
   }
@@ -230,7 +230,7 @@ async function nodesBelow(tree: FileTree, top: TreeNode, signal: AbortSignal): P
   const all = [top];
   for (const { kind, path } of all) {
     if (kind !== 'directory') continue;
-    for await (const { nodes } of pagesIn(tree, path, signal)) {
+    for await (const { nodes } of directoryPages(tree, path, signal)) {
       if (all.push(...nodes) <= DAV_LIMITS.copiedEntries) continue;
       throw new MtError('TOO_LARGE', `One copy has at most ${DAV_LIMITS.copiedEntries} entries`, 'Copy it in parts.');
     }
@@ -238,7 +238,7 @@ async function nodesBelow(tree: FileTree, top: TreeNode, signal: AbortSignal): P
   return all.slice(1);
 }
 
-function contentOf(source: Pick<FileTree, 'read'>, file: FileNode, signal: AbortSignal): Content {
+function contentOf(source: Pick<FileTree, 'read'>, file: FileNode, signal: AbortSignal): FileContent {
   async function* body(): AsyncGenerator<Buffer> {
     if (file.size === 0) return;
     const pipe = new PassThrough();

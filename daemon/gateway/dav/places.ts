@@ -1,27 +1,27 @@
 // Resolves a path for an app password: to the group's entry, the password's numbered file, or its staged files.
-import { join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../codec/group-path.ts';
 import type { AppStat } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { Staged } from '../spool/staging.ts';
-import type { App } from './app.ts';
-import type { Below, StagedFiles } from './staged-files.ts';
+import type { StagedFile } from '../spool/staging.ts';
+import type { AppAccess } from './app.ts';
+import type { StagedDescendants, StagedFiles } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 
 /**
  * A resolved path in the password's directory. Below a staged directory, `directory` is the entry that contains the
  * staged directory.
  */
-export interface Place extends Omit<AppStat, 'may_write'> {
+export interface DavResource extends Omit<AppStat, 'may_write'> {
   readonly path: string;
   /** The path of `entry`. It differs from `path` for an alias. */
   readonly entryPath: string;
   /** The staged file at the path, which hides an entry of the same name. */
-  readonly staged: Staged | undefined;
+  readonly staged: StagedFile | undefined;
   /** The staged files below the path. Empty unless this is a staged directory. */
-  readonly below: Below;
+  readonly below: StagedDescendants;
 }
 
-export async function findPlace(app: App, files: StagedFiles, path: string): Promise<Place> {
+export async function findResource(app: AppAccess, files: StagedFiles, path: string): Promise<DavResource> {
   const stat = await app.stat(path);
   const root = stagedRootOf(app, path);
   const { directory } = root === null || root === path ? stat : await app.stat(root);
@@ -29,17 +29,17 @@ export async function findPlace(app: App, files: StagedFiles, path: string): Pro
   const below = root === null || directory === null ? new Map() : files.below(files.keyOf(directory, path));
   const place = { ...stat, path, entryPath: path, directory, staged, below };
   if (staged) return { ...place, entry: null };
-  const alias = app.view.add && stat.directory !== null && app.aliases.get(stat.directory, lastName(path));
+  const alias = app.view.add && stat.directory !== null && app.aliases.get(stat.directory, leafName(path));
   if (!alias) return place;
   const entryPath = join(parentOf(path), alias.stored);
   const { entry } = await app.stat(entryPath);
   return entry?.hash && hexOf(entry.hash) === alias.hash ? { ...place, entry, entryPath } : place;
 }
 
-export function exists({ entry, staged, below }: Place): boolean {
+export function exists({ entry, staged, below }: DavResource): boolean {
   return entry !== null || staged !== undefined || below.size > 0;
 }
 
-export function isFileOrFree({ entry, below }: Place): boolean {
+export function isFileOrFree({ entry, below }: DavResource): boolean {
   return (entry?.kind ?? 'file') === 'file' && below.size === 0;
 }

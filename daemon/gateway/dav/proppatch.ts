@@ -7,15 +7,15 @@ import {
   DAV,
   emptyElement,
   escapeXml,
-  malformed,
+  malformedXmlError,
   parseXml,
   XML_TYPE,
   type XmlElement,
 } from '../../../codec/http/xml.ts';
 import { pathOf } from '../http/exchange.ts';
-import type { App } from './app.ts';
-import { exists, type Place } from './places.ts';
-import { nothingThere } from './refusals.ts';
+import type { AppAccess } from './app.ts';
+import { exists, type DavResource } from './places.ts';
+import { notFoundError } from './refusals.ts';
 import type { WriteRequest } from './write-request.ts';
 
 /**
@@ -25,13 +25,13 @@ const MICROSOFT = 'urn:schemas-microsoft-com:';
 
 export async function proppatch(request: WriteRequest): Promise<void> {
   const { exchange, app, files } = request;
-  exchange.askForBody();
+  exchange.sendContinue();
   const changes = parseXml(await readBody(exchange.request), 'propertyupdate')?.children ?? [];
   const properties = changes.flatMap((change) => childOf(change, 'prop')?.children ?? []);
-  if (properties.length === 0) throw malformed('propertyupdate');
-  const place = await request.place();
+  if (properties.length === 0) throw malformedXmlError('propertyupdate');
+  const place = await request.resource();
   const { entryPath: path, entry, staged } = place;
-  if (!exists(place)) throw nothingThere();
+  if (!exists(place)) throw notFoundError();
   await request.requireConditions(place);
   request.requireUnlocked(place);
   const checksum = properties.some(isChecksum) ? await checksumAt(app, place) : null;
@@ -59,7 +59,7 @@ function isChecksum({ uri, local }: XmlElement): boolean {
   return uri === OWNCLOUD && local === 'checksums';
 }
 
-async function checksumAt(app: App, { entry, entryPath }: Place): Promise<string | null> {
+async function checksumAt(app: AppAccess, { entry, entryPath }: DavResource): Promise<string | null> {
   const node = entry && (await app.tree().find(entryPath, app.signal));
   return node?.kind === 'file' ? `sha1:${node.sha1}` : null;
 }

@@ -1,6 +1,6 @@
 // Refusals for which WebDAV prescribes a status that no error code has.
 import { MtError } from '../../../codec/errors.ts';
-import { statusOf } from '../http/errors.ts';
+import { httpStatusOf } from '../http/errors.ts';
 
 export class DavRefusal extends MtError {
   readonly status: number;
@@ -16,9 +16,9 @@ export class DavRefusal extends MtError {
  */
 export function davStatusOf(error: MtError): number {
   if (error instanceof DavRefusal) return error.status;
-  return error.code === 'VERSION_CONFLICT' ? 412 : statusOf(error);
+  return error.code === 'VERSION_CONFLICT' ? 412 : httpStatusOf(error);
 }
 
-export function nothingThere(): MtError {
+export function notFoundError(): MtError {
   return new MtError('NO_SUCH_FILE', 'There is nothing at this address');
 }

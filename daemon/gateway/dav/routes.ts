@@ -7,17 +7,17 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { answerOptions, READ_METHODS, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
+import { respondToOptions, READ_METHODS, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Sqlite } from '../../storage/database/store.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from '../http/context.ts';
-import { type Audited, memberOf, type Place } from '../http/downloads.ts';
-import { askForPassword, forMember, logFailure, refuse, sentenceOf } from '../http/errors.ts';
+import { type AuditedDownloader, memberDownloaderOf, type TreeRoot } from '../http/downloads.ts';
+import { setBasicChallenge, errorForMember, logFailure, sendError, plainMessageOf } from '../http/errors.ts';
 import { basicCredentialsOf, type Exchange, pathOf, whileAllowed } from '../http/exchange.ts';
-import { AT_ONCE, Slots, TIMES } from '../http/limits.ts';
-import { App } from './app.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from '../http/limits.ts';
+import { AppAccess } from './app.ts';
 import { mkcol, put, remove } from './edits.ts';
 import { FailedPuts } from './failed-puts.ts';
 import { LockTable } from './lock-table.ts';
@@ -53,7 +53,7 @@ export class DavRoutes {
   readonly #db: Sqlite;
   readonly #locks: LockTable;
   readonly #failedPuts = new FailedPuts();
-  readonly #slots = new Slots(AT_ONCE.davWrites);
+  readonly #slots = new Slots(CONCURRENCY.davWrites);
 
   constructor(context: RouteContext, db: Sqlite) {
     this.#context = context;
@@ -68,19 +68,19 @@ export class DavRoutes {
     // Windows, Finder and LibreOffice send OPTIONS before they send a password, and never write to a server without
     // class 2.
     if (request.method === 'OPTIONS' && (!credentials || pathOf(exchange) === '/'))
-      return answerOptions(response, ALL_METHODS);
+      return respondToOptions(response, ALL_METHODS);
     try {
       if (!credentials) throw new MtError('NOT_LOGGED_IN', 'Log in with your user name and password');
       const secret = parseAppPassword(credentials.password);
       await (secret ? this.#serveApp(exchange, credentials.user, secret) : this.#serveMember(exchange, credentials));
     } catch (thrown) {
-      const error = forMember(thrown);
+      const error = errorForMember(thrown);
       const status = davStatusOf(error);
       logFailure(this.#context.log, thrown);
-      if (!response.headersSent && status === 401) askForPassword(exchange);
+      if (!response.headersSent && status === 401) setBasicChallenge(exchange);
       if (!response.headersSent && status === 405)
         response.setHeader('allow', ALL_METHODS.filter((one) => one !== request.method).join(', '));
-      refuse(exchange, error, () => sendText(response, status, sentenceOf(error)));
+      sendError(exchange, error, () => sendText(response, status, plainMessageOf(error)));
     }
   }
 
@@ -114,17 +114,17 @@ export class DavRoutes {
   async #readAsMember(exchange: Exchange, browser: Browser): Promise<void> {
     const { client, access } = browser;
     const groupId = groupIdOf(exchange);
-    const wait = { signal: exchange.signal, timeoutMs: TIMES.trackersMs };
+    const wait = { signal: exchange.signal, timeoutMs: TIMEOUTS.trackersMs };
     if (groupId === '') {
       const groups = await client.listAll('list_groups', {}, wait);
       const groupIds = groups.flatMap(({ group_id, standing }) =>
         standing === 'owner' || standing === 'member' ? group_id : [],
       );
-      return await this.#read(exchange, memberOf(browser), null, shareOfGroups(exchange, groupIds));
+      return await this.#read(exchange, memberDownloaderOf(browser), null, shareOfGroups(exchange, groupIds));
     }
     await access.paths.findEntry({ groupId, path: '', revision: null }, wait);
     const tree = this.#context.downloads.treeOf({ access, groupId, revision: null });
-    await this.#read(exchange, memberOf(browser), { groupId }, { tree, base: `/dav/${groupId}` });
+    await this.#read(exchange, memberDownloaderOf(browser), { groupId }, { tree, base: `/dav/${groupId}` });
   }
 
   /**
@@ -136,7 +136,7 @@ export class DavRoutes {
     const { client, links, guard } = context;
     const pass = { secret, proof: null, app: true } as const;
     const write = WRITES.get(exchange.request.method!);
-    const open = async (signal: AbortSignal, timeoutMs: number = TIMES.recheckMs) => {
+    const open = async (signal: AbortSignal, timeoutMs: number = TIMEOUTS.recheckMs) => {
       const view = await client.read('open_app', { secret }, { signal, timeoutMs });
       if (view.user_id !== user) throw new MtError('BAD_CREDENTIALS', 'This app password belongs to another user name');
       if (write && !view.may_write) throw new MtError('FORBIDDEN', 'This app password only reads');
@@ -144,11 +144,11 @@ export class DavRoutes {
     };
     if (!links.isActive(pass)) await guard.chargeStranger(exchange);
     this.#failedPuts.watch(exchange);
-    const view = await open(exchange.signal, TIMES.trackersMs);
-    exchange.welcome();
+    const view = await open(exchange.signal, TIMEOUTS.trackersMs);
+    exchange.markAuthenticated();
     await links.use(pass, (access) =>
       whileAllowed(exchange, open, async (signal) => {
-        const app = new App({ context, db: this.#db, secret, view, access, signal });
+        const app = new AppAccess({ context, db: this.#db, secret, view, access, signal });
         if (view.is_use_due)
           await app.edit({ op: 'note_use' }).catch((error: unknown) => logFailure(context.log, error));
         const files = new StagedFiles(app);
@@ -164,7 +164,7 @@ export class DavRoutes {
 
   async #readAsApp(
     exchange: Exchange,
-    { view, base }: App,
+    { view, base }: AppAccess,
     secret: LinkPass['secret'],
     tree: FileTree,
     locksOf: () => Promise<string>,
@@ -173,20 +173,20 @@ export class DavRoutes {
     const groupId = groupIdOf(exchange);
     if (groupId !== '' && groupId !== group_id)
       throw new MtError('FORBIDDEN', 'This app password is for another group');
-    if (may_write && exchange.request.method === 'OPTIONS') return answerOptions(exchange.response, ALL_METHODS);
+    if (may_write && exchange.request.method === 'OPTIONS') return respondToOptions(exchange.response, ALL_METHODS);
     const share = groupId === '' ? shareOfGroups(exchange, [group_id]) : { tree, base, ...(may_write && { locksOf }) };
     const credential = { kind: 'app', user_id, fingerprint: fingerprintOf(linkKeyOf(secret)) } as const;
     await this.#read(exchange, { kind: 'member', id: user_id, credential }, { groupId: group_id }, share);
   }
 
-  async #read(exchange: Exchange, by: Audited, from: Place | null, { tree, ...rest }: WebDavShare): Promise<void> {
+  async #read(exchange: Exchange, by: AuditedDownloader, from: TreeRoot | null, { tree, ...rest }: WebDavShare): Promise<void> {
     const { downloads, log, spool } = this.#context;
     const { request, response } = exchange;
-    exchange.welcome();
-    if (request.method === 'PROPFIND') exchange.askForBody();
+    exchange.markAuthenticated();
+    if (request.method === 'PROPFIND') exchange.sendContinue();
     const share = {
       ...rest,
-      tree: downloads.counted(exchange, by, from, tree),
+      tree: downloads.withAccounting(exchange, by, from, tree),
       explain,
       quota: () => spool.quotaOf(groupIdOf(exchange)),
       onError: (error: MtError) => logFailure(log, error),
@@ -212,5 +212,5 @@ function shareOfGroups(exchange: Exchange, groupIds: readonly string[]): WebDavS
  * request gets 401.
  */
 function explain(error: MtError): MtError {
-  return error.code === 'BAD_CREDENTIALS' ? new MtError('FORBIDDEN', error.message) : forMember(error);
+  return error.code === 'BAD_CREDENTIALS' ? new MtError('FORBIDDEN', error.message) : errorForMember(error);
 }

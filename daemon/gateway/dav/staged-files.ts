@@ -5,18 +5,18 @@
 import { createReadStream } from 'node:fs';
 import type { ByteRange, ByteSink, FileNode } from '../../../codec/content/file-tree.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { lastName } from '../../../codec/group-path.ts';
+import { leafName } from '../../../codec/group-path.ts';
 import { storedFormat } from '../../../codec/stored-format.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
-import type { Expected } from '../../../codec/tracker/app-rpc.ts';
+import type { PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
-import type { Staged, Staging } from '../spool/staging.ts';
-import type { App, Publication } from './app.ts';
-import { nothingThere } from './refusals.ts';
+import type { StagedFile, Staging } from '../spool/staging.ts';
+import type { AppAccess, Publication } from './app.ts';
+import { notFoundError } from './refusals.ts';
 import { type StagedKind, stagedKindOf, stagedRootOf } from './staged-names.ts';
 
 /** The name under which a file is staged. */
-export interface Slot {
+export interface StagedName {
   readonly path: string;
   readonly directory: number;
   readonly kind: StagedKind;
@@ -25,9 +25,9 @@ export interface Slot {
 /**
  * The files staged below a directory, by relative path. The path of a directory's placeholder ends in an empty name.
  */
-export type Below = ReadonlyMap<string, Staged>;
+export type StagedDescendants = ReadonlyMap<string, StagedFile>;
 
-export interface Content {
+export interface FileContent {
   /** null if the size is unknown until the body ends. */
   readonly sizeBytes: number | null;
   readonly mtimeMs: number;
@@ -54,10 +54,10 @@ export const DAV_UPLOAD_FORMAT = storedFormat<Details>({
 });
 
 export class StagedFiles {
-  readonly #app: App;
+  readonly #app: AppAccess;
   readonly #staging: Staging;
 
-  constructor(app: App) {
+  constructor(app: AppAccess) {
     this.#app = app;
     this.#staging = app.context.spool.staging;
   }
@@ -69,21 +69,21 @@ export class StagedFiles {
   /** Returns the staging key of a path. @param directory the `directory` of the resolved resource. */
   keyOf(directory: number, path: string): string {
     const root = stagedRootOf(this.#app, path) ?? path;
-    return `${directory}/${lastName(root)}${path.slice(root.length)}`;
+    return `${directory}/${leafName(root)}${path.slice(root.length)}`;
   }
 
-  all(): Staged[] {
-    return this.#staging.of(this.#app.owner).filter(({ key }) => key !== null);
+  all(): StagedFile[] {
+    return this.#staging.ownedBy(this.#app.owner).filter(({ key }) => key !== null);
   }
 
   /** Returns the files staged below a directory. @param key the directory's entry id, or its staging key. */
-  below(key: number | string): Below {
+  below(key: number | string): StagedDescendants {
     const prefix = `${key}/`;
     const found = this.all().filter((one) => one.key!.startsWith(prefix));
     return new Map(found.map((one) => [one.key!.slice(prefix.length), one]));
   }
 
-  at(directory: number | null, path: string): Staged | undefined {
+  at(directory: number | null, path: string): StagedFile | undefined {
     const staged = directory === null ? undefined : this.#staging.withKey(this.#app.owner, this.keyOf(directory, path));
     return staged?.state === 'published' ? undefined : staged;
   }
@@ -102,9 +102,9 @@ export class StagedFiles {
    * Stages a file, and resolves once it is durable under its name.
    * @throws MtError DISK_FULL; whatever the body throws.
    */
-  async put(slot: Slot, { mtimeMs, isCopy, ...content }: Content, vacated?: Details['vacated']): Promise<Staged> {
+  async put(slot: StagedName, { mtimeMs, isCopy, ...content }: FileContent, vacated?: Details['vacated']): Promise<StagedFile> {
     const { owner, view, signal } = this.#app;
-    this.#makeRoom();
+    this.#enforceFileLimit();
     const details = DAV_UPLOAD_FORMAT.stringify({ mtimeMs, isCopy, vacated });
     // The file is not acknowledged until it has its name, so it starts as disposable: a crash must not leave a stranded
     // upload.
@@ -129,12 +129,12 @@ export class StagedFiles {
   }
 
   /** Renames a staged file, replacing any staged file of that name. @throws MtError NO_SUCH_FILE */
-  async rename(staged: Staged, { path, directory, ...slot }: Slot): Promise<void> {
+  async rename(staged: StagedFile, { path, directory, ...slot }: StagedName): Promise<void> {
     const { id } = staged;
     const kind = isCopy(staged) ? 'disposable' : slot.kind;
     const key = this.keyOf(directory, path);
     const replaced = this.#staging.withKey(this.#app.owner, key);
-    if (!this.#staging.get(id)) throw nothingThere();
+    if (!this.#staging.get(id)) throw notFoundError();
     if (replaced?.id === id) return;
     if (replaced) this.#staging.update(replaced.id, { key: null });
     this.#staging.update(id, { key, kind, path: this.#app.groupPathOf(path), touched_at: Date.now() });
@@ -142,12 +142,12 @@ export class StagedFiles {
     if (replaced) await this.remove(replaced);
   }
 
-  remove(staged: Staged): Promise<void> {
+  remove(staged: StagedFile): Promise<void> {
     return this.#staging.hold(staged.id, async () => this.#staging.discard(staged));
   }
 
-  async touch({ id }: Staged, mtimeMs: number): Promise<void> {
-    this.#note(id, { mtimeMs });
+  async touch({ id }: StagedFile, mtimeMs: number): Promise<void> {
+    this.#updateDetails(id, { mtimeMs });
     await this.#staging.sync();
   }
 
@@ -158,15 +158,15 @@ export class StagedFiles {
    * @returns where the file was published.
    * @throws MtError as `Spool.publishStaged`; a refused file stays staged.
    */
-  publish({ id }: Staged, target: Omit<Slot, 'kind'>, admit: () => Promise<Expected>): Promise<Publication> {
+  publish({ id }: StagedFile, target: Omit<StagedName, 'kind'>, admit: () => Promise<PathPrecondition>): Promise<Publication> {
     const { context, signal } = this.#app;
     return this.#staging.hold(id, async () => {
       const staged = this.#staging.get(id);
-      if (!staged || staged.state === 'published') throw nothingThere();
+      if (!staged || staged.state === 'published') throw notFoundError();
       const { mtimeMs: mtime_ms, sentTo } = detailsOf(staged);
-      const meant = { directory: target.directory, name: lastName(target.path), mtime_ms };
+      const meant = { directory: target.directory, name: leafName(target.path), mtime_ms };
       const publication = staged.state === 'sent' ? loaded(sentTo!) : { ...meant, expect: await admit() };
-      this.#note(id, { sentTo: stored(publication) });
+      this.#updateDetails(id, { sentTo: stored(publication) });
       await context.spool.publishStaged(id, {
         client: context.client,
         signal,
@@ -187,13 +187,13 @@ export class StagedFiles {
         await sink(chunk);
     } catch (error) {
       signal.throwIfAborted();
-      throw errnoOf(error) === 'ENOENT' ? nothingThere() : error;
+      throw errnoOf(error) === 'ENOENT' ? notFoundError() : error;
     }
   }
 
-  #note(id: string, changes: Partial<Details>): void {
+  #updateDetails(id: string, changes: Partial<Details>): void {
     const staged = this.#staging.get(id);
-    if (!staged) throw nothingThere();
+    if (!staged) throw notFoundError();
     this.#staging.update(id, { details: DAV_UPLOAD_FORMAT.stringify({ ...detailsOf(staged), ...changes }) });
   }
 
@@ -201,7 +201,7 @@ export class StagedFiles {
    * At the limit of staged files, discards the oldest disposable file. Finder writes a `._` file beside every file that
    * it copies.
    */
-  #makeRoom(): void {
+  #enforceFileLimit(): void {
     const { owner } = this.#app;
     if (this.#staging.totals(owner).count < DAV_LIMITS.stagedFiles) return;
     const [oldest] = this.#staging.idle('disposable', owner);
@@ -210,7 +210,7 @@ export class StagedFiles {
   }
 }
 
-export function emptyContent(): Content {
+export function emptyContent(): FileContent {
   return { sizeBytes: 0, mtimeMs: Date.now(), body: async function* () {} };
 }
 
@@ -218,16 +218,16 @@ export function emptyContent(): Content {
  * Discards the staged copies of groups' files after a purge. A copy that is still being made is found by the second
  * pass.
  */
-export function dropCopies(staging: Staging): void {
+export function dropStagedCopies(staging: Staging): void {
   for (const staged of staging.idle('disposable').filter(isCopy)) staging.discard(staged);
 }
 
-export function isCopy(staged: Staged): boolean {
+export function isCopy(staged: StagedFile): boolean {
   return detailsOf(staged).isCopy === true;
 }
 
 /** Returns a tree node for a staged file. Its `file_name` is empty, and its staging id serves as the hash. */
-export function nodeOf(staged: Staged, path: string): FileNode {
+export function stagedNodeOf(staged: StagedFile, path: string): FileNode {
   const content = { file_name: '', hash: staged.id, offset: 0, size: staged.offset_bytes };
   return { kind: 'file', path, changed_at: detailsOf(staged).mtimeMs, executable: false, thinned: false, ...content };
 }
@@ -236,7 +236,7 @@ export function isStagedNode({ file_name }: FileNode): boolean {
   return file_name === '';
 }
 
-function detailsOf({ details }: Staged): Details {
+function detailsOf({ details }: StagedFile): Details {
   return DAV_UPLOAD_FORMAT.parse(details);
 }
 

@@ -1,9 +1,9 @@
 // Decides which of an app's paths are staged instead of published.
-import { lastName } from '../../../codec/group-path.ts';
+import { leafName } from '../../../codec/group-path.ts';
 import { isLockFile } from '../../folder/core/office-names.ts';
 import { isOsMetadataRule, isTemporaryRule } from '../../folder/rules/ignore.ts';
 import { ignoreRulesOf } from '../http/member-api.ts';
-import type { App } from './app.ts';
+import type { AppAccess } from './app.ts';
 
 const DEFAULT_RULES = ignoreRulesOf({ team: true, rules: [] });
 /** The directory or file through which macOS saves a document. */
@@ -25,8 +25,8 @@ export type StagedKind = 'dav' | 'disposable';
  * Returns how a file with this path is staged, or null if it is published. A group can exempt a temporary name, as CAD
  * users do with `!*.part`.
  */
-export function stagedKindOf(app: App, path: string): StagedKind | null {
-  const name = lastName(path);
+export function stagedKindOf(app: AppAccess, path: string): StagedKind | null {
+  const name = leafName(path);
   const rule = DEFAULT_RULES.ignoredBy(name, false) ?? '';
   if (isLockFile(name) || isOsMetadataRule(rule) || isAndroids(app, path)) return 'disposable';
   if (stagedRootOf(app, path) !== null || name.endsWith('.tacitpart')) return 'dav';
@@ -36,7 +36,7 @@ export function stagedKindOf(app: App, path: string): StagedKind | null {
 }
 
 /** Returns the outermost of the path and its ancestors that is staged with all its descendants, or null. */
-export function stagedRootOf(app: App, path: string): string | null {
+export function stagedRootOf(app: AppAccess, path: string): string | null {
   const names = path.split('/');
   const at = names.findIndex((name) => SAFE_SAVE.test(name) || isAndroids(app, name));
   return at < 0 ? null : names.slice(0, at + 1).join('/');
@@ -50,6 +50,6 @@ export function isBackupName(path: string): boolean {
   return BACKUP.test(path);
 }
 
-function isAndroids({ view }: App, path: string): boolean {
+function isAndroids({ view }: AppAccess, path: string): boolean {
   return view.add === true && ANDROID.test(path);
 }

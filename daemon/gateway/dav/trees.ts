@@ -1,12 +1,12 @@
 // The virtual trees that WebDAV clients see: an app password's view, and the list of groups.
 import type { FileTree, TreeNode } from '../../../codec/content/file-tree.ts';
-import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
-import type { Staged } from '../spool/staging.ts';
+import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
+import type { StagedFile } from '../spool/staging.ts';
 import { AliasedListing } from './aliases.ts';
-import type { App } from './app.ts';
-import { findPlace } from './places.ts';
-import { nothingThere } from './refusals.ts';
-import { isStagedNode, nodeOf, type StagedFiles } from './staged-files.ts';
+import type { AppAccess } from './app.ts';
+import { findResource } from './places.ts';
+import { notFoundError } from './refusals.ts';
+import { isStagedNode, stagedNodeOf, type StagedFiles } from './staged-files.ts';
 import { isBackupName } from './staged-names.ts';
 
 /**
@@ -14,11 +14,11 @@ import { isBackupName } from './staged-names.ts';
  * ancestor lists only the next directory on the path, because GNOME and Windows walk the whole URL. The tree serves one
  * request, which lists one directory.
  */
-export function treeOfApp(app: App, files: StagedFiles): FileTree {
+export function treeOfApp(app: AppAccess, files: StagedFiles): FileTree {
   const group = app.tree();
   const childAbove = (groupPath: string): string => {
     const root = app.roots.find((one) => isBelow(one, groupPath));
-    if (root === undefined) throw nothingThere();
+    if (root === undefined) throw notFoundError();
     return join(groupPath, root.split('/')[groupPath === '' ? 0 : groupPath.split('/').length]!);
   };
   let aliased: AliasedListing | undefined;
@@ -28,25 +28,25 @@ export function treeOfApp(app: App, files: StagedFiles): FileTree {
       if (path === null) return directoryAt(parentOf(childAbove(groupPath)));
       const place =
         path !== '' && (app.view.add || files.kindOf(path) || isBackupName(path))
-          ? await findPlace(app, files, path)
+          ? await findResource(app, files, path)
           : null;
-      if (place?.staged) return nodeOf(place.staged, groupPath);
+      if (place?.staged) return stagedNodeOf(place.staged, groupPath);
       if (place?.below.size) return directoryAt(groupPath);
       return { ...(await group.find(place?.entryPath ?? path, signal)), path: groupPath };
     },
     async list(groupPath, cursor, signal) {
       const path = app.pathOf(groupPath);
       if (path === null) return { nodes: [directoryAt(childAbove(groupPath))], next: null };
-      const place = app.view.add || files.all().length > 0 ? await findPlace(app, files, path) : null;
+      const place = app.view.add || files.all().length > 0 ? await findResource(app, files, path) : null;
       const id = place?.entry?.id;
       const staged = childrenAmong([...(place?.below ?? []), ...(id === undefined ? [] : files.below(id))], groupPath);
       if (place?.below.size && id === undefined) return { nodes: [...staged.values()], next: null };
       const { nodes, next } = await group.list(path, cursor, signal);
-      aliased ??= new AliasedListing(id === undefined ? [] : app.aliases.in(id));
+      aliased ??= new AliasedListing(id === undefined ? [] : app.aliases.listIn(id));
       const published = aliased
         .page(nodes, next === null)
-        .filter((node) => !staged.has(lastName(node.path)))
-        .map((node) => ({ ...node, path: join(groupPath, lastName(node.path)) }));
+        .filter((node) => !staged.has(leafName(node.path)))
+        .map((node) => ({ ...node, path: join(groupPath, leafName(node.path)) }));
       return { nodes: [...published, ...(next === null ? staged.values() : [])], next };
     },
     read: (file, ...rest) => (isStagedNode(file) ? files : group).read(file, ...rest),
@@ -55,7 +55,7 @@ export function treeOfApp(app: App, files: StagedFiles): FileTree {
 
 /** Returns a tree whose root lists these directories. */
 export function treeOfDirectories(names: readonly string[]): FileTree {
-  const none = () => Promise.reject(nothingThere());
+  const none = () => Promise.reject(notFoundError());
   return {
     find: async (path) => (path === '' ? directoryAt('') : none()),
     list: async () => ({ nodes: names.map(directoryAt), next: null }),
@@ -64,12 +64,12 @@ export function treeOfDirectories(names: readonly string[]): FileTree {
 }
 
 /** Returns a directory's staged children, by name. @param below the staged descendants, by relative path. */
-function childrenAmong(below: readonly [string, Staged][], groupPath: string): Map<string, TreeNode> {
+function childrenAmong(below: readonly [string, StagedFile][], groupPath: string): Map<string, TreeNode> {
   const children = new Map<string, TreeNode>();
   for (const [relative, staged] of below) {
     const name = relative.split('/', 1)[0]!;
     const path = join(groupPath, name);
-    if (name !== '') children.set(name, name === relative ? nodeOf(staged, path) : directoryAt(path));
+    if (name !== '') children.set(name, name === relative ? stagedNodeOf(staged, path) : directoryAt(path));
   }
   return children;
 }

@@ -6,25 +6,25 @@ import { isBelow, parentOf } from '../../../codec/group-path.ts';
 import { unmetCondition } from '../../../codec/http/send-file.ts';
 import { pathOfUrl } from '../../../codec/http/webdav.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import type { Expected } from '../../../codec/tracker/app-rpc.ts';
+import type { PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { Exchange } from '../http/exchange.ts';
-import type { App } from './app.ts';
-import { holds, type IfList, mentions, parseIf } from './if-header.ts';
+import type { AppAccess } from './app.ts';
+import { isSatisfied, type IfList, hasCondition, parseIf } from './if-header.ts';
 import type { DavLock, LockTable } from './lock-table.ts';
-import { exists, findPlace, type Place } from './places.ts';
+import { exists, findResource, type DavResource } from './places.ts';
 import { DavRefusal } from './refusals.ts';
-import { nodeOf, type StagedFiles } from './staged-files.ts';
+import { stagedNodeOf, type StagedFiles } from './staged-files.ts';
 
 export class WriteRequest {
   readonly exchange: Exchange;
-  readonly app: App;
+  readonly app: AppAccess;
   readonly files: StagedFiles;
   readonly locks: LockTable;
   readonly #lists: readonly IfList[];
 
   /** @throws MtError INVALID_ARGUMENT for a malformed If header. */
-  constructor(exchange: Exchange, app: App, files: StagedFiles, locks: LockTable) {
+  constructor(exchange: Exchange, app: AppAccess, files: StagedFiles, locks: LockTable) {
     this.exchange = exchange;
     this.app = app;
     this.files = files;
@@ -41,13 +41,13 @@ export class WriteRequest {
    * Resolves a URL for writing. Refuses paths below a symlink or inside a bundle, which are listed but have no entry to
    * change.
    */
-  async place(address?: string): Promise<Place> {
-    const place = await this.placeToRead(address);
-    if (place.directory !== null || place.path === '') return place;
-    const parent = await this.app.tree().find(parentOf(place.path), this.app.signal).catch(nullOn('NO_SUCH_FILE'));
+  async resource(address?: string): Promise<DavResource> {
+    const resource = await this.resourceToRead(address);
+    if (resource.directory !== null || resource.path === '') return resource;
+    const parent = await this.app.tree().find(parentOf(resource.path), this.app.signal).catch(nullOn('NO_SUCH_FILE'));
     // The parent may have been created just now.
-    const now = parent?.kind === 'directory' ? await this.placeAt(place.path) : null;
-    if (now?.directory !== null) return now ?? place;
+    const now = parent?.kind === 'directory' ? await this.resourceAt(resource.path) : null;
+    if (now?.directory !== null) return now ?? resource;
     throw new MtError(
       'FORBIDDEN',
       `"${parent!.path}" is reached through a symlink, or was shared as one item, and cannot be changed here`,
@@ -58,10 +58,10 @@ export class WriteRequest {
    * Resolves a URL, by default the request's.
    * @throws MtError FORBIDDEN unless the URL is in the password's directory.
    */
-  placeToRead(address = this.exchange.request.url!): Promise<Place> {
+  resourceToRead(address = this.exchange.request.url!): Promise<DavResource> {
     const groupPath = this.#groupPathOf(address);
     const path = groupPath === null ? null : this.app.pathOf(groupPath);
-    if (path !== null) return this.placeAt(path);
+    if (path !== null) return this.resourceAt(path);
     // rclone sends MKCOL for every directory in its URL.
     if (
       this.exchange.request.method === 'MKCOL' &&
@@ -72,12 +72,12 @@ export class WriteRequest {
     throw new MtError('FORBIDDEN', "This is no valid path in the app password's directory");
   }
 
-  placeAt(path: string): Promise<Place> {
-    return findPlace(this.app, this.files, path);
+  resourceAt(path: string): Promise<DavResource> {
+    return findResource(this.app, this.files, path);
   }
 
   /** Resolves the Destination header. @throws DavRefusal, MtError FORBIDDEN */
-  destination(): Promise<Place> {
+  destination(): Promise<DavResource> {
     const { exchange, app } = this;
     // Node reads a header as Latin-1, and some clients do not percent-encode this one.
     const address = Buffer.from(this.header('destination') ?? '', 'latin1').toString();
@@ -85,28 +85,28 @@ export class WriteRequest {
     const hosts = [app.context.url, `http://${exchange.request.headers.host}`].map((url) => URL.parse(url)?.hostname);
     if (!address.startsWith('/') && !hosts.includes(URL.parse(address)?.hostname ?? ''))
       throw new DavRefusal(502, 'The destination is at another server');
-    return this.place(address);
+    return this.resource(address);
   }
 
   /**
    * Returns the entry whose group lock applies to this request. An add-only password takes no such lock, and needs
    * none.
    */
-  lockableAt({ entry }: Place): Place['entry'] {
+  lockableAt({ entry }: DavResource): DavResource['entry'] {
     return this.app.view.add ? null : entry;
   }
 
   /** Returns the key of the resource's WebDAV lock. */
-  resourceOf(place: Place): string {
-    const { directory, path } = place;
-    const entry = this.lockableAt(place);
+  lockKeyOf(resource: DavResource): string {
+    const { directory, path } = resource;
+    const entry = this.lockableAt(resource);
     return entry
       ? `${this.app.view.group_id} ${entry.id}`
       : `${this.app.owner} ${this.files.keyOf(directory ?? -1, path)}`;
   }
 
-  lockOf(place: Place): DavLock | undefined {
-    return exists(place) ? this.locks.find(this.resourceOf(place), this.lockableAt(place)?.lock ?? null) : undefined;
+  lockOf(resource: DavResource): DavLock | undefined {
+    return exists(resource) ? this.locks.find(this.lockKeyOf(resource), this.lockableAt(resource)?.lock ?? null) : undefined;
   }
 
   /**
@@ -114,30 +114,30 @@ export class WriteRequest {
    * is released, and needs no token.
    */
   hasToken({ owner, token, is_vacated }: DavLock): boolean {
-    return owner === this.app.owner && (is_vacated === 1 || mentions(this.#lists, 'token', token));
+    return owner === this.app.owner && (is_vacated === 1 || hasCondition(this.#lists, 'token', token));
   }
 
   /** Refuses a resource that another user has locked, or whose lock token the request lacks. @throws MtError LOCKED */
-  requireUnlocked(place: Place): void {
-    const lock = this.lockOf(place);
-    const user = this.lockableAt(place)?.lock?.user_id ?? this.app.view.user_id;
-    if (user !== this.app.view.user_id || (lock && !this.hasToken(lock))) throw lockedBy(user, place);
+  requireUnlocked(resource: DavResource): void {
+    const lock = this.lockOf(resource);
+    const user = this.lockableAt(resource)?.lock?.user_id ?? this.app.view.user_id;
+    if (user !== this.app.view.user_id || (lock && !this.hasToken(lock))) throw lockedError(user, resource);
   }
 
   /**
    * Checks the HTTP preconditions and the If header. An untagged list may also apply to the destination.
    * @throws MtError VERSION_CONFLICT
    */
-  async requireConditions(place: Place, destination?: Place): Promise<void> {
+  async requireConditions(resource: DavResource, destination?: DavResource): Promise<void> {
     const { 'if-modified-since': _, ...headers } = this.exchange.request.headers;
-    const modifiedMs = place.staged ? nodeOf(place.staged, '').changed_at : (place.entry?.changed_at ?? 0);
-    const isUnmet = exists(place)
-      ? unmetCondition(headers, etagOf(place) ?? '*', modifiedMs - (modifiedMs % 1_000)) !== null
+    const modifiedMs = resource.staged ? stagedNodeOf(resource.staged, '').changed_at : (resource.entry?.changed_at ?? 0);
+    const isUnmet = exists(resource)
+      ? unmetCondition(headers, etagOf(resource) ?? '*', modifiedMs - (modifiedMs % 1_000)) !== null
       : headers['if-match'] !== undefined;
     if (isUnmet) throw unmet();
     for (const list of this.#lists) {
-      const named = list.address === null ? [place, destination ?? place] : [await this.#placeOrNull(list.address)];
-      if (named.some((one) => holds(list, { etag: one && etagOf(one), token: one && this.lockOf(one)?.token }))) return;
+      const named = list.address === null ? [resource, destination ?? resource] : [await this.#resourceOrNull(list.address)];
+      if (named.some((one) => isSatisfied(list, { etag: one && etagOf(one), token: one && this.lockOf(one)?.token }))) return;
     }
     if (this.#lists.length > 0) throw unmet();
   }
@@ -146,21 +146,21 @@ export class WriteRequest {
    * Returns the state that the trackers must still find at the request's resource or destination for its preconditions
    * to hold.
    */
-  expectedAt({ entry }: Place, role: 'own' | 'destination'): Expected {
+  expectedAt({ entry }: DavResource, role: 'own' | 'destination'): PathPrecondition {
     const names = role === 'own' ? ['if-match', 'if-none-match', 'if-unmodified-since'] : [];
-    const isConditional = mentions(this.#lists, 'etag') || names.some((name) => this.header(name) !== undefined);
+    const isConditional = hasCondition(this.#lists, 'etag') || names.some((name) => this.header(name) !== undefined);
     if (!isConditional) return 'anything';
     return entry ? (entry.hash ?? 'anything') : 'nothing';
   }
 
-  answer(status: number, headers: Readonly<Record<string, string>> = {}): void {
+  respond(status: number, headers: Readonly<Record<string, string>> = {}): void {
     this.exchange.response.writeHead(status, { ...headers, ...(status !== 204 && { 'content-length': 0 }) }).end();
   }
 
-  async #placeOrNull(address: string): Promise<Place | undefined> {
+  async #resourceOrNull(address: string): Promise<DavResource | undefined> {
     const groupPath = this.#groupPathOf(address);
     const path = groupPath === null ? null : this.app.pathOf(groupPath);
-    return path === null ? undefined : await this.placeAt(path);
+    return path === null ? undefined : await this.resourceAt(path);
   }
 
   /** Converts a URL to a path in the group, or null. Dot segments are not resolved: they name nothing. */
@@ -171,7 +171,7 @@ export class WriteRequest {
   }
 }
 
-export function lockedBy(user: string, { path }: Place): MtError {
+export function lockedError(user: string, { path }: DavResource): MtError {
   return new MtError('LOCKED', `"${path}" is locked by ${user}`, 'Try again when it is closed there.');
 }
 
@@ -180,7 +180,7 @@ export function etagOfHash(hash: string): string {
   return `"${versionTagOf({ hash, offset: 0 })}"`;
 }
 
-function etagOf({ entry, staged }: Place): string | undefined {
+function etagOf({ entry, staged }: DavResource): string | undefined {
   const hash = entry?.kind === 'file' ? hexOf(entry.hash!) : staged?.id;
   return hash && etagOfHash(hash);
 }

@@ -14,7 +14,7 @@ import { operatorHandlers } from '../../control/accounts/operator.ts';
 import { secondFactorHandlers } from '../../control/accounts/second-factor.ts';
 import { commandHandlers } from '../../control/base/commands.ts';
 import type { Browser } from '../access/browser.ts';
-import { TIMES } from './limits.ts';
+import { TIMEOUTS } from './limits.ts';
 
 /** The maximum number of last copies in a response. The page shows ten, and one computer may have a million files. */
 const COPIES_LISTED_MAX = 100;
@@ -43,7 +43,7 @@ export function accountHandlers({ client, userId }: Browser, url: string): Accou
     ...computerHandlers(parts),
     ...membershipHandlers(parts),
     ...invitingHandlers(client, async () => url),
-    password_status: () => client.read('password_status', {}, { timeoutMs: TIMES.trackersMs }),
+    password_status: () => client.read('password_status', {}, { timeoutMs: TIMEOUTS.trackersMs }),
     ...secondFactorHandlers(parts, async () => url),
     ...operatorHandlers(parts, async () => url),
     create_app_password: async (...call: Parameters<typeof create_app_password>) => {

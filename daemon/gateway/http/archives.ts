@@ -1,6 +1,6 @@
 // Decides whether a directory's ZIP archive may be sent: it must be complete, or be exactly the partial archive that an
 // earlier error offered.
-import type { Archive, Missing } from '../../../codec/http/zip.ts';
+import type { Archive, MissingFiles } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import { PublicError } from './errors.ts';
 
@@ -10,17 +10,17 @@ import { PublicError } from './errors.ts';
  */
 const REST_PARAMETER = 'rest';
 
-export const FORGOTTEN = 'This link is old, and may lack files that were changed or deleted after it was made';
+export const OLD_LINK_MESSAGE = 'This link is old, and may lack files that were changed or deleted after it was made';
 
 export class IncompleteArchive extends PublicError {
-  readonly missing: Missing;
+  readonly missing: MissingFiles;
   /** The URL of the archive without the missing files. */
   readonly restUrl: string;
 
-  constructor(missing: Missing, restUrl: string) {
+  constructor(missing: MissingFiles, restUrl: string) {
     const [lacks, files] = missing.count === 1 ? ['one file', 'this file'] : [`${missing.count} files`, 'these files'];
-    const start = `${missing.hasUnknown ? `${FORGOTTEN}. The archive would also` : 'The archive would'} lack ${lacks}.`;
-    if (missing.count === 0) super('PATH_NOT_FOUND', FORGOTTEN, 'Ask its sender for a new link.');
+    const start = `${missing.hasUnknown ? `${OLD_LINK_MESSAGE}. The archive would also` : 'The archive would'} lack ${lacks}.`;
+    if (missing.count === 0) super('PATH_NOT_FOUND', OLD_LINK_MESSAGE, 'Ask its sender for a new link.');
     else if (missing.isGone) super('PATH_NOT_FOUND', `${start} No computer has ${files} any more`);
     else super('NO_SEEDERS', `${start} No computer that has ${files} is online`, 'Try again later.');
     this.missing = missing;
@@ -40,15 +40,15 @@ export class IncompleteArchive extends PublicError {
  * @param url the request's path and query.
  * @throws IncompleteArchive; `versionReplaced` if the partial archive has changed since it was offered.
  */
-export function requireAsAsked(archive: Archive, url: string): void {
-  const asked = parametersOf(url).get(REST_PARAMETER);
-  if (asked === wordOf(archive) || (asked === null && !archive.missing)) return;
-  throw archive.missing ? new IncompleteArchive(archive.missing, restUrlOf(archive, url)) : versionReplaced();
+export function requireRequestedArchive(archive: Archive, url: string): void {
+  const requested = parametersOf(url).get(REST_PARAMETER);
+  if (requested === shortTagOf(archive) || (requested === null && !archive.missing)) return;
+  throw archive.missing ? new IncompleteArchive(archive.missing, partialArchiveUrlOf(archive, url)) : versionReplaced();
 }
 
-export function restUrlOf(archive: Archive, url: string): string {
+export function partialArchiveUrlOf(archive: Archive, url: string): string {
   const parameters = parametersOf(url);
-  parameters.set(REST_PARAMETER, wordOf(archive));
+  parameters.set(REST_PARAMETER, shortTagOf(archive));
   return `${url.split('?', 1)[0]}?${parameters}`;
 }
 
@@ -57,7 +57,7 @@ export function versionReplaced(): PublicError {
   return new PublicError('PATH_NOT_FOUND', 'This has changed since its address was made', advice);
 }
 
-function wordOf({ tag }: Archive): string {
+function shortTagOf({ tag }: Archive): string {
   return tag.slice(0, 24);
 }
 

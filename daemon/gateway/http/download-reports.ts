@@ -40,10 +40,10 @@ export class DownloadReports {
 
   add(download: ReportedDownload): void {
     const keyOf = ({ credential, group_id, path }: ReportedDownload) => JSON.stringify([credential, group_id, path]);
-    const hasRoom = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
+    const hasCapacity = this.#pending.size < PENDING_MAX || this.#pending.has(keyOf(download));
     // One path that the trackers refuse would hide the other downloads of its report.
     const isValid = download.path === '' || v.is(groupPathSchema, download.path);
-    const kept = hasRoom && isValid ? download : { ...download, path: null };
+    const kept = hasCapacity && isValid ? download : { ...download, path: null };
     const known = this.#pending.get(keyOf(kept));
     if (known) known.count = Math.min(known.count + kept.count, REPORTED_COUNT_MAX);
     else if (this.#pending.size < 2 * PENDING_MAX) this.#pending.set(keyOf(kept), { ...kept });

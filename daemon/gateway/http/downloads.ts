@@ -2,8 +2,8 @@
 // runs in the gateway's origin.
 
 import type { ByteSink, FileNode, FileTree, TreeNode } from '../../../codec/content/file-tree.ts';
-import { mediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
-import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
+import { previewMediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
+import { resetConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { ReportedDownload } from '../../../codec/tracker/audit-rpc.ts';
@@ -12,11 +12,11 @@ import { GroupTree, type GroupTreeOptions } from '../../transfers/reader/group-t
 import type { Reader } from '../../transfers/reader/reader.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Spool } from '../spool/spool.ts';
-import { requireAsAsked } from './archives.ts';
+import { requireRequestedArchive } from './archives.ts';
 import type { DownloadReports } from './download-reports.ts';
 import { type Exchange, isResuming, whileAllowed } from './exchange.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
-import { SmallFiles } from './small-files.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { SmallFilePrefetcher } from './small-files.ts';
 
 /** The party whose concurrency limit a download counts against. */
 export interface Downloader<Kind = 'link' | 'member' | 'stranger'> {
@@ -26,14 +26,14 @@ export interface Downloader<Kind = 'link' | 'member' | 'stranger'> {
 }
 
 /** A downloader whose downloads are in the audit trail. */
-export interface Audited extends Downloader {
+export interface AuditedDownloader extends Downloader {
   readonly credential: ReportedDownload['credential'];
 }
 
 export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'>;
 
 export interface Download {
-  readonly by: Audited;
+  readonly by: AuditedDownloader;
   readonly from: TreeChoice;
   readonly node: TreeNode;
   /** The download's file name, without `.zip`. */
@@ -47,10 +47,10 @@ export interface Download {
 }
 
 /** The group and directory to which a tree's paths are relative. */
-export type Place = Pick<TreeChoice, 'groupId' | 'root'>;
-type Reported = Pick<Download, 'by' | 'node'> & { readonly from: Place; readonly isPreview?: boolean };
+export type TreeRoot = Pick<TreeChoice, 'groupId' | 'root'>;
+type Reported = Pick<Download, 'by' | 'node'> & { readonly from: TreeRoot; readonly isPreview?: boolean };
 
-export function memberOf({ userId, client }: Browser): Audited & Downloader<'member'> {
+export function memberDownloaderOf({ userId, client }: Browser): AuditedDownloader & Downloader<'member'> {
   const credential = { kind: 'browser', user_id: userId, fingerprint: client.identity.fingerprint } as const;
   return { kind: 'member', id: userId, credential };
 }
@@ -62,11 +62,11 @@ export class Downloads {
   readonly #spool: Spool;
   readonly #reports: DownloadReports;
   readonly #slots = {
-    link: new Slots(AT_ONCE.linkDownloads),
-    member: new Slots(AT_ONCE.memberDownloads),
-    stranger: new Slots(AT_ONCE.packageDownloads),
+    link: new Slots(CONCURRENCY.linkDownloads),
+    member: new Slots(CONCURRENCY.memberDownloads),
+    stranger: new Slots(CONCURRENCY.packageDownloads),
   };
-  readonly #resumed = new Slots(AT_ONCE.resumedArchives);
+  readonly #resumed = new Slots(CONCURRENCY.resumedArchives);
   readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
 
   constructor(reader: Reader, bundles: Bundles, spool: Spool, reports: DownloadReports) {
@@ -81,11 +81,11 @@ export class Downloads {
   }
 
   treeOf(choice: TreeChoice): GroupTree {
-    return new GroupTree({ ...choice, reader: this.#reader, bundles: this.#bundles, timeoutMs: TIMES.trackersMs });
+    return new GroupTree({ ...choice, reader: this.#reader, bundles: this.#bundles, timeoutMs: TIMEOUTS.trackersMs });
   }
 
   /** Wraps a tree so that its reads are counted and audited. For WebDAV, which sends files itself. */
-  counted(exchange: Exchange, by: Audited, from: Place | null, tree: FileTree): FileTree {
+  withAccounting(exchange: Exchange, by: AuditedDownloader, from: TreeRoot | null, tree: FileTree): FileTree {
     return {
       find: (path, signal) => tree.find(path, signal),
       list: (path, cursor, signal) => tree.list(path, cursor, signal),
@@ -99,7 +99,7 @@ export class Downloads {
   /** Runs `work` in one of the downloader's slots. @throws MtError OVERLOADED */
   async inSlot(exchange: Exchange, by: Downloader, work: () => Promise<void>): Promise<void> {
     const slots = this.#slots[by.kind];
-    const reached = slots.reached(by.id);
+    const reached = slots.reachedLimit(by.id);
     if (reached)
       await this.#evictStalled((other) => other.kind === by.kind && (reached === 'total' || other.id === by.id));
     const sending = slots.use(by.id, work);
@@ -112,7 +112,7 @@ export class Downloads {
     const { by, from, node, name } = download;
     return this.inSlot(exchange, by, async () => {
       if (node.kind === 'directory') return await this.#sendArchive(exchange, download);
-      describe(exchange, 'application/octet-stream', attachment(name));
+      setContentHeaders(exchange, 'application/octet-stream', attachment(name));
       await this.#sendFile(
         exchange,
         this.#reported(exchange, download, servableOf(this.treeOf(from), node)),
@@ -124,7 +124,7 @@ export class Downloads {
   /** Sends an installer of /get/. */
   sendPackage(exchange: Exchange, name: string, file: Servable): Promise<void> {
     return this.inSlot(exchange, { kind: 'stranger', id: exchange.visitor }, async () => {
-      describe(exchange, 'application/octet-stream', attachment(name));
+      setContentHeaders(exchange, 'application/octet-stream', attachment(name));
       await this.#sendFile(exchange, file);
     });
   }
@@ -133,9 +133,9 @@ export class Downloads {
    * Sends a file inline, in a sandbox.
    * @param name decides the media type, since the node of a single-file link has no path.
    */
-  sendPreview(exchange: Exchange, by: Audited, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
+  sendPreview(exchange: Exchange, by: AuditedDownloader, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
     return this.inSlot(exchange, by, async () => {
-      describe(exchange, mediaTypeOf(name), 'inline');
+      setContentHeaders(exchange, previewMediaTypeOf(name), 'inline');
       const file = servableOf(this.treeOf(from), node);
       await this.#sendFile(exchange, this.#reported(exchange, { by, from, node, isPreview: true }, file));
     });
@@ -158,18 +158,18 @@ export class Downloads {
     const { from, node, name, isPartial, requireUnchanged, onProgress } = download;
     const { access, groupId } = from;
     const top = { groupId, path: from.root ?? '', revision: from.revision };
-    const check = (signal: AbortSignal) => access.paths.findEntry(top, { signal, timeoutMs: TIMES.recheckMs });
-    const { revision } = await access.paths.findEntry(top, { signal: exchange.signal, timeoutMs: TIMES.trackersMs });
+    const check = (signal: AbortSignal) => access.paths.findEntry(top, { signal, timeoutMs: TIMEOUTS.recheckMs });
+    const { revision } = await access.paths.findEntry(top, { signal: exchange.signal, timeoutMs: TIMEOUTS.trackersMs });
     const tree = this.treeOf({ ...from, revision });
     const isSpooled = (hash: string) => this.#spool.fileCount > 0 && this.#spool.withContent(groupId, hash).length > 0;
-    const small = new SmallFiles({ reader: this.#reader, access, groupId, isSpooled });
+    const small = new SmallFilePrefetcher({ reader: this.#reader, access, groupId, isSpooled });
     const send = () =>
       whileAllowed(exchange, check, async (signal) => {
         const source: ZipSource = { tree, directory: node, name, isPartial, prefetch: (...all) => small.fetch(...all) };
         const archive = await zipOf(source, signal);
-        requireAsAsked(archive, exchange.request.url!);
+        requireRequestedArchive(archive, exchange.request.url!);
         if (!archive.missing) await requireUnchanged?.(archive);
-        describe(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
+        setContentHeaders(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
         await this.#sendFile(exchange, this.#reported(exchange, download, archive), onProgress);
       });
     await (isResuming(exchange) ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());
@@ -218,14 +218,14 @@ export class Downloads {
   async #evictStalled(matches: (by: Downloader) => boolean): Promise<void> {
     const candidates = [...this.#running].filter(([, { by }]) => matches(by));
     const [stalled] = candidates.sort(([a], [b]) => b.stalledMs() - a.stalledMs());
-    if (!stalled || stalled[0].stalledMs() < TIMES.evictableMs) return;
+    if (!stalled || stalled[0].stalledMs() < TIMEOUTS.evictableMs) return;
     this.#running.delete(stalled[0]);
-    cutConnection(stalled[0].response);
+    resetConnection(stalled[0].response);
     await stalled[1].ended;
   }
 }
 
-function describe({ response }: Exchange, type: string, disposition: string): void {
+function setContentHeaders({ response }: Exchange, type: string, disposition: string): void {
   response.setHeader('content-type', type).setHeader('content-disposition', disposition);
   response.setHeader('content-security-policy', PREVIEW_SANDBOX);
 }

@@ -1,9 +1,9 @@
 // Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor gets only the fixed
 // sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
-import { plainWords, withCause } from '../../../codec/causes/causes.ts';
+import { errorTextForPage, withCause } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, isMtError, MtError, toMtError } from '../../../codec/errors.ts';
-import { cutConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
+import { resetConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
 
 const STATUS_OF: Partial<Record<ErrorCode, number>> = {
@@ -48,11 +48,11 @@ export function logFailure(log: Logger, thrown: unknown): void {
   }
 }
 
-export function statusOf({ code }: MtError): number {
+export function httpStatusOf({ code }: MtError): number {
   return STATUS_OF[code] ?? 503;
 }
 
-export function forMember(thrown: unknown): MtError {
+export function errorForMember(thrown: unknown): MtError {
   const error = toMtError(thrown);
   const { code } = error;
   if (NO_TRACKERS.has(code)) {
@@ -81,9 +81,9 @@ export function explainOldTrackers(what: string): (error: unknown) => never {
   };
 }
 
-export function forVisitor(thrown: unknown): MtError {
+export function errorForVisitor(thrown: unknown): MtError {
   if (thrown instanceof PublicError) return thrown;
-  const error = forMember(thrown);
+  const error = errorForMember(thrown);
   const { code } = error;
   if (NO_TRACKERS.has(code))
     return new MtError(code, withCause('The servers behind this link do not answer', 'other'), 'Try again later.');
@@ -118,8 +118,8 @@ export function forVisitor(thrown: unknown): MtError {
 }
 
 /** Formats an error in the page's wording, since its reader has no command line. */
-export function sentenceOf(error: MtError): string {
-  const { message, advice } = plainWords(error.toWire());
+export function plainMessageOf(error: MtError): string {
+  const { message, advice } = errorTextForPage(error.toWire());
   return advice ? `${message}. ${advice}` : `${message}.`;
 }
 
@@ -127,27 +127,27 @@ export function sentenceOf(error: MtError): string {
  * Sends an error response. If the response has begun, cuts the connection instead, so that the client cannot take a
  * part for the whole.
  */
-export function refuse(
+export function sendError(
   { request, response }: Exchange,
   error: MtError,
-  send: (status: number) => void = (status) => sendText(response, status, sentenceOf(error)),
+  send: (status: number) => void = (status) => sendText(response, status, plainMessageOf(error)),
 ): void {
-  if (response.headersSent) return response.writableEnded ? undefined : cutConnection(response);
-  const status = statusOf(error);
+  if (response.headersSent) return response.writableEnded ? undefined : resetConnection(response);
+  const status = httpStatusOf(error);
   if (status === 429 || status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
   // RFC 9110 §15.5.2 requires this header. A browser shows no password prompt for a scheme that it does not know.
   if (status === 401 && !response.hasHeader('www-authenticate')) response.setHeader('www-authenticate', 'Cookie');
   if (request.headers['tus-resumable'] !== undefined) {
     // The error goes into a header, because the response to a HEAD has no body.
-    response.setHeader('upload-error', `${error.code} ${encodeURIComponent(sentenceOf(error).toWellFormed())}`);
+    response.setHeader('upload-error', `${error.code} ${encodeURIComponent(plainMessageOf(error).toWellFormed())}`);
     // Without the advice, for a client that tries again by itself.
-    response.setHeader('upload-error-message', encodeURIComponent(plainWords(error.toWire()).message.toWellFormed()));
+    response.setHeader('upload-error-message', encodeURIComponent(errorTextForPage(error.toWire()).message.toWellFormed()));
     response.setHeader('tus-resumable', '1.0.0');
   }
   for (const name of ['location', 'content-disposition', 'content-location']) response.removeHeader(name);
   send(status);
 }
 
-export function askForPassword({ response }: Exchange): void {
+export function setBasicChallenge({ response }: Exchange): void {
   response.setHeader('www-authenticate', 'Basic realm="mini-torrent", charset="UTF-8"');
 }

@@ -6,7 +6,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { countSchema } from '../../../codec/ids.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
 import { PublicError } from './errors.ts';
-import { BODY_BYTES_MAX, TIMES } from './limits.ts';
+import { BODY_BYTES_MAX, TIMEOUTS } from './limits.ts';
 
 export interface Exchange {
   readonly request: IncomingMessage;
@@ -20,9 +20,9 @@ export interface Exchange {
   /** Returns for how long the client has read none of the pending bytes. */
   stalledMs(): number;
   /** Records that the client has a valid session or link, so that new connections no longer displace its connection. */
-  welcome(): void;
+  markAuthenticated(): void;
   /** Sends `100 Continue` if the client waits for that. */
-  askForBody(): void;
+  sendContinue(): void;
 }
 
 /** A whole number in a query. */
@@ -34,7 +34,7 @@ export const numberSchema = v.pipe(v.string(), v.regex(/^\d{1,15}$/), v.transfor
  * @returns whether the caller must still respond.
  * @throws MtError USAGE with the message, for any other method.
  */
-export function isToBeServed({ request, response }: Exchange, methods: readonly string[], message: string): boolean {
+export function checkMethod({ request, response }: Exchange, methods: readonly string[], message: string): boolean {
   if (methods.includes(request.method!)) return true;
   response.setHeader('allow', [...methods, 'OPTIONS'].join(', '));
   if (request.method !== 'OPTIONS') throw new PublicError('USAGE', message);
@@ -55,9 +55,9 @@ export function cookieOf({ request }: Exchange, name: string): string | undefine
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
-export function setCookie({ response }: Exchange, pair: string, path: string, lifeMs: number | null): void {
-  const life = lifeMs === null ? '' : `; Max-Age=${Math.floor(lifeMs / 1_000)}`;
-  response.appendHeader('set-cookie', `${pair}; Path=${path}${life}; HttpOnly; Secure; SameSite=Strict`);
+export function setCookie({ response }: Exchange, pair: string, path: string, ttlMs: number | null): void {
+  const maxAge = ttlMs === null ? '' : `; Max-Age=${Math.floor(ttlMs / 1_000)}`;
+  response.appendHeader('set-cookie', `${pair}; Path=${path}${maxAge}; HttpOnly; Secure; SameSite=Strict`);
 }
 
 /** Parses Basic credentials (RFC 7617). Windows and older clients send Latin-1. */
@@ -122,10 +122,10 @@ export function requireWholeBody({ request: { headers } }: Exchange): void {
  * @throws MtError CANCELLED if the body is cut short, INVALID_ARGUMENT unless it has the announced length.
  */
 export async function* bodyOf(exchange: Exchange): AsyncGenerator<Buffer> {
-  const { request, askForBody } = exchange;
+  const { request, sendContinue } = exchange;
   const expectedBytes = expectedLengthOf(exchange);
   let sizeBytes = 0;
-  askForBody();
+  sendContinue();
   try {
     for await (const chunk of request.iterator({ destroyOnReturn: false })) {
       sizeBytes += chunk.length;
@@ -168,11 +168,11 @@ export async function readJson<S extends v.GenericSchema>(exchange: Exchange, sc
   } catch {
     throw new MtError('INVALID_ARGUMENT', 'The request is not JSON');
   }
-  return checked(value, schema);
+  return validateInput(value, schema);
 }
 
 /** Validates a request's input against a schema. @throws MtError INVALID_NAME, INVALID_ARGUMENT */
-export function checked<S extends v.GenericSchema>(value: unknown, schema: S): v.InferOutput<S> {
+export function validateInput<S extends v.GenericSchema>(value: unknown, schema: S): v.InferOutput<S> {
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (result.success) return result.output;
   const field = result.issues[0].path?.[0]?.key;
@@ -195,7 +195,7 @@ export async function whileAllowed<R>(
   const signal = AbortSignal.any([exchange.signal, over.signal]);
   const refusal = Promise.withResolvers<never>();
   const watch = async (): Promise<void> => {
-    while (await sleep(TIMES.recheckMs, true, { signal }).catch(() => false)) {
+    while (await sleep(TIMEOUTS.recheckMs, true, { signal }).catch(() => false)) {
       await check(signal).catch((error: unknown) => signal.aborted || isRetryable(error) || refusal.reject(error));
     }
   };

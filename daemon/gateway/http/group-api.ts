@@ -6,10 +6,10 @@ import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { callOptions } from '../../control/base/context.ts';
 import { purgeHandlers } from '../../control/files/purge.ts';
-import { listingOf, resolveRemovals } from '../../control/folders/ignore.ts';
+import { ruleListingOf, resolveRuleChange } from '../../control/folders/ignore.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { explainOldTrackers } from './errors.ts';
-import { ignoreRulesOf, readSettings } from './member-api.ts';
+import { ignoreRulesOf, readGroupSettings } from './member-api.ts';
 
 type GroupMethod = 'ignore' | 'explain_ignore' | 'lock' | 'unlock' | 'extend_link' | 'preview_purge';
 
@@ -17,16 +17,16 @@ export function groupSettingHandlers(client: TrackerClient): Pick<Handlers<Contr
   return {
     ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
       if (local) throw new MtError('INVALID_ARGUMENT', 'A browser has no folder, so it has no ignore rules of its own');
-      const readRules = async () => ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal)));
+      const readRules = async () => ignoreRulesOf(await readGroupSettings(client, group_id, callOptions(rest, signal)));
       if (add.length + remove.length > 0) {
-        const change = resolveRemovals((await readRules()).rules, 'group', add, remove);
+        const change = resolveRuleChange((await readRules()).rules, 'group', add, remove);
         await client.command('change_ignore_rules', { group_id, ...change }, callOptions(rest));
       }
-      return listingOf(await readRules());
+      return ruleListingOf(await readRules());
     },
     explain_ignore: async ({ group_id, path, ...rest }, { signal }) => {
       if (pathProblem(path) !== null) throw new MtError('INVALID_NAME', 'This is not a path in a group');
-      const rule = ignoreRulesOf(await readSettings(client, group_id, callOptions(rest, signal))).ignoredBy(
+      const rule = ignoreRulesOf(await readGroupSettings(client, group_id, callOptions(rest, signal))).ignoredBy(
         path,
         false,
       );

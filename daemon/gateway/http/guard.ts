@@ -6,9 +6,9 @@ import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import type { Exchange } from './exchange.ts';
 import {
   ADDRESSES_MAX,
-  AT_ONCE,
+  CONCURRENCY,
   PAGE_FILE_REQUESTS,
-  Queue,
+  SlotQueue,
   STRANGER_REQUESTS,
   tooBusy,
   WRONG_CODES,
@@ -17,7 +17,7 @@ import {
 
 export class Guard {
   /** Limits concurrent password checks, per address and in total. */
-  readonly passwords = new Queue({ running: AT_ONCE.passwords, admitted: AT_ONCE.queuedPasswords });
+  readonly passwords = new SlotQueue({ running: CONCURRENCY.passwords, admitted: CONCURRENCY.queuedPasswords });
   readonly #url: string;
   readonly #strangers = new TokenBuckets(STRANGER_REQUESTS, ADDRESSES_MAX);
   readonly #pageFiles = new TokenBuckets(PAGE_FILE_REQUESTS, ADDRESSES_MAX);

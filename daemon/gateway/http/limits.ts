@@ -24,7 +24,7 @@ export const HEADER_BYTES_MAX = 16 * 1024;
 /** The size limit of a request's body, except for uploads. */
 export const BODY_BYTES_MAX = 16 * 1024;
 
-export const TIMES = {
+export const TIMEOUTS = {
   /** Timeout for the TLS handshake, and again for the headers. */
   headersMs: 10_000,
   /** Timeout between two requests of a connection. */
@@ -64,7 +64,7 @@ export const DAV_LIMITS = {
 } as const;
 
 /** Concurrency limits. Members and visitors have separate limits, so that a busy link leaves capacity for members. */
-export const AT_ONCE = {
+export const CONCURRENCY = {
   requests: { total: 1_024, each: 384 },
   /** Password checks. Each is 60 ms of scrypt at a tracker. */
   passwords: { total: 32, each: 4 },
@@ -89,7 +89,7 @@ export const AT_ONCE = {
   /** `each` is for one user, so that a wrong password is counted before the next one is checked. */
   purges: { total: 32, each: 1 },
   /** The page's API calls. `each` is for one user. */
-  questions: { total: 256, each: 48 },
+  apiCalls: { total: 256, each: 48 },
 } as const;
 
 interface SlotLimits {
@@ -107,14 +107,14 @@ export class Slots {
   }
 
   /** Returns which limit is reached for `key`, or null if a slot is free. */
-  reached(key: string): 'each' | 'total' | null {
+  reachedLimit(key: string): 'each' | 'total' | null {
     if ((this.#taken.get(key) ?? 0) >= this.#limits.each) return 'each';
     return this.#count >= this.#limits.total ? 'total' : null;
   }
 
   /** Runs `work` in a slot. @throws MtError OVERLOADED if no slot is free. */
   async use<R>(key: string, work: () => Promise<R>): Promise<R> {
-    if (this.reached(key)) throw tooBusy();
+    if (this.reachedLimit(key)) throw tooBusy();
     this.#count++;
     this.#taken.set(key, (this.#taken.get(key) ?? 0) + 1);
     try {
@@ -129,7 +129,7 @@ export class Slots {
 }
 
 /** A concurrency limit with a bounded queue of waiting work. */
-export class Queue {
+export class SlotQueue {
   readonly #running: Slots;
   readonly #admitted: Slots;
   #freed = Promise.withResolvers<void>();
@@ -142,7 +142,7 @@ export class Queue {
   /** Waits for a slot, and runs `work` in it. @throws MtError OVERLOADED if the queue is full. */
   use<R>(key: string, work: () => Promise<R>): Promise<R> {
     return this.#admitted.use(key, async () => {
-      while (this.#running.reached(key)) await this.#freed.promise;
+      while (this.#running.reachedLimit(key)) await this.#freed.promise;
       return await this.#running.use(key, work).finally(() => {
         this.#freed.resolve();
         this.#freed = Promise.withResolvers();

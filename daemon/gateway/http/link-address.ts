@@ -16,7 +16,7 @@ export interface LinkAddress {
 }
 
 /** The content that a request names. */
-export interface Wanted {
+export interface LinkTarget {
   /** Relative to the link's root. */
   readonly path: string;
   /** For /f/: the version's token, and the last name in the URL. */
@@ -42,7 +42,7 @@ export function trimmedAddressOf(address: LinkAddress): LinkAddress | null {
 }
 
 /** Decodes the path and version that an address names. @throws MtError NO_SUCH_FILE */
-export function wantedAt({ prefix, rest }: LinkAddress): Wanted {
+export function linkTargetOf({ prefix, rest }: LinkAddress): LinkTarget {
   if (prefix !== 'f') return { path: pathOfUrl({ url: rest }, ''), version: null };
   const [, word, below] = /^([\w-]+)\/(.+)$/.exec(rest) ?? [];
   if (!word || !below) throw new MtError('NO_SUCH_FILE', 'This is no address of a version');

@@ -1,27 +1,27 @@
 // Serves a link's content: the pages of its files and directories, and their bytes.
 import { posix } from 'node:path';
-import { contentGone, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { contentGoneError, type TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import { versionUrlOf, versionWordOf } from '../../../codec/http/version-address.ts';
+import { versionUrlOf, versionSegmentOf } from '../../../codec/http/version-address.ts';
 import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import { versionReplaced } from './archives.ts';
 import type { RouteContext } from './context.ts';
 import type { Downloads, TreeChoice } from './downloads.ts';
 import { type Exchange, isResuming, queryOf } from './exchange.ts';
-import { TIMES } from './limits.ts';
-import { trimmedAddressOf, wantedAt } from './link-address.ts';
+import { TIMEOUTS } from './limits.ts';
+import { trimmedAddressOf, linkTargetOf } from './link-address.ts';
 import { directoryPage, filePage, sendPage } from './link-pages.ts';
-import type { Visit } from './link-visit.ts';
+import type { LinkVisit } from './link-visit.ts';
 
-export async function serveContent(context: RouteContext, visit: Visit, access: ReadAccess): Promise<void> {
+export async function serveContent(context: RouteContext, visit: LinkVisit, access: ReadAccess): Promise<void> {
   const { downloads, thumbnails } = context;
   const { exchange, link, address } = visit;
   const { signal, response } = exchange;
-  const { path, version } = wantedAt(address);
+  const { path, version } = linkTargetOf(address);
   const root = { groupId: link.group_id, path: link.path, revision: null };
   const revision =
-    link.revision ?? (await access.paths.findEntry(root, { signal, timeoutMs: TIMES.trackersMs })).revision;
+    link.revision ?? (await access.paths.findEntry(root, { signal, timeoutMs: TIMEOUTS.trackersMs })).revision;
   const from = { access, groupId: link.group_id, revision, root: link.path };
   let node: TreeNode;
   try {
@@ -30,7 +30,7 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
     const trimmed = trimmedAddressOf(address);
     if (trimmed) return await serveContent(context, { ...visit, address: trimmed }, access);
-    throw link.is_partial ? contentGone(path) : error;
+    throw link.is_partial ? contentGoneError(path) : error;
   }
   const purged = link.purged ?? 0;
   const top = posix.basename(link.path) || link.group_id;
@@ -44,7 +44,7 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
 
   if (address.prefix === 's') {
     const place = { link, word: address.word, top, path, urlOf };
-    if (node.availability === 'gone') throw contentGone(path);
+    if (node.availability === 'gone') throw contentGoneError(path);
     if (node.kind === 'file') return await sendPage(exchange, 200, filePage(place, node));
     return await downloads.inSlot(exchange, by, async () => {
       await sendPage(exchange, 200, directoryPage(place, node, await listed(downloads, exchange, from, path)));
@@ -57,26 +57,26 @@ export async function serveContent(context: RouteContext, visit: Visit, access: 
     return await downloads.send(exchange, download);
   }
   if (node.kind === 'file') {
-    if (version.word !== versionWordOf(node)) throw versionReplaced();
+    if (version.word !== versionSegmentOf(node)) throw versionReplaced();
     if (queryOf(exchange).has('thumbnail')) return await thumbnails.send(exchange, download);
     // Pass the name: in a single-file link the file's path is empty, and would not identify a picture.
     if (queryOf(exchange).has('large')) return await thumbnails.sendLarge(exchange, download, name);
     if (queryOf(exchange).has('preview')) return await downloads.sendPreview(exchange, by, from, node, name);
     return await downloads.send(exchange, download);
   }
-  const asked = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
-  if (Number.isNaN(asked)) throw versionReplaced();
+  const requested = Number(/^r(\d{1,15})$/.exec(version.word)?.[1] ?? Number.NaN);
+  if (Number.isNaN(requested)) throw versionReplaced();
   // A purge removes files from past revisions, so only an entity tag can identify the bytes that a client got from an
   // earlier URL.
-  if (purged > asked && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
-  if (link.revision !== null || asked === revision) return await downloads.send(exchange, download);
+  if (purged > requested && isResuming(exchange) && !exchange.request.headers['if-range']) throw versionReplaced();
+  if (link.revision !== null || requested === revision) return await downloads.send(exchange, download);
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
   const requireUnchanged = async ({ tag }: Archive): Promise<void> => {
     try {
-      const then = await access.paths.findEntry({ ...root, revision: asked }, { signal, timeoutMs: TIMES.trackersMs });
-      const tree = downloads.treeOf({ ...from, revision: asked });
+      const then = await access.paths.findEntry({ ...root, revision: requested }, { signal, timeoutMs: TIMEOUTS.trackersMs });
+      const tree = downloads.treeOf({ ...from, revision: requested });
       const directory = await tree.find(path, signal);
-      if (then.revision === asked && (await zipOf({ tree, directory, name }, signal)).tag === tag) return;
+      if (then.revision === requested && (await zipOf({ tree, directory, name }, signal)).tag === tag) return;
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_LINK', 'PATH_NOT_FOUND')) throw error;
     }

@@ -6,7 +6,7 @@ import { isMostlyPictures, isPicture, mayHaveThumbnail } from '../../../codec/ht
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { FORGOTTEN, type IncompleteArchive } from './archives.ts';
+import { OLD_LINK_MESSAGE, type IncompleteArchive } from './archives.ts';
 import type { Exchange } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 
@@ -80,7 +80,7 @@ export function directoryPage(
   return page(
     names.at(-1) ?? top,
     html`${above.length > 0 && html`<nav class="breadcrumb" aria-label="Path">${above}</nav>`}<h1>${names.at(-1) ?? top}</h1>${about(link)}
-${link.is_partial && html`<p class="problem">${FORGOTTEN}.</p>`}
+${link.is_partial && html`<p class="problem">${OLD_LINK_MESSAGE}.</p>`}
 <a class="button" href="${place.urlOf(directory)}">Download all as ZIP</a>
 ${rows.length > 0 ? html`<ul class="${isGrid ? 'grid' : 'files'}">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
 ${next !== null && html`<a href="${hrefOf(place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,

@@ -7,14 +7,14 @@ import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { IncompleteArchive } from './archives.ts';
 import type { RouteContext } from './context.ts';
-import { askForPassword, forVisitor, logFailure, PublicError, refuse, sentenceOf, statusOf } from './errors.ts';
-import { basicCredentialsOf, cookieOf, type Exchange, isToBeServed, pathOf, readBody, setCookie } from './exchange.ts';
-import { TIMES } from './limits.ts';
+import { setBasicChallenge, errorForVisitor, logFailure, PublicError, sendError, plainMessageOf, httpStatusOf } from './errors.ts';
+import { basicCredentialsOf, cookieOf, type Exchange, checkMethod, pathOf, readBody, setCookie } from './exchange.ts';
+import { TIMEOUTS } from './limits.ts';
 import { LINK_PREFIXES, type LinkAddress, linkAddressOf } from './link-address.ts';
 import { serveContent } from './link-content.ts';
 import { errorPage, incompletePage, passwordPage, sendPage, uploadPage } from './link-pages.ts';
 import { LinkUploads } from './link-uploads.ts';
-import type { Visit } from './link-visit.ts';
+import type { LinkVisit } from './link-visit.ts';
 import { isUploadId } from './tus.ts';
 
 /**
@@ -45,13 +45,13 @@ export class LinkRoutes {
       });
     } catch (thrown) {
       logFailure(log, thrown);
-      const error = forVisitor(thrown);
-      if (error.code === 'BAD_CREDENTIALS' && !response.headersSent) askForPassword(exchange);
+      const error = errorForVisitor(thrown);
+      if (error.code === 'BAD_CREDENTIALS' && !response.headersSent) setBasicChallenge(exchange);
       const wantsPage =
         (address.prefix === 's' && request.method !== 'PUT') || request.headers.accept?.includes('text/html');
       const incomplete = error instanceof IncompleteArchive ? error : null;
-      const sentence = sentenceOf(error);
-      refuse(exchange, error, (status) => {
+      const sentence = plainMessageOf(error);
+      sendError(exchange, error, (status) => {
         if (!wantsPage) return sendText(response, status, sentence + (incomplete?.detailsAt(url) ?? ''));
         void sendPage(exchange, status, incomplete ? incompletePage(sentence, incomplete) : errorPage(sentence));
       });
@@ -69,7 +69,7 @@ export class LinkRoutes {
       pass = { secret, proof: await this.#unlock(exchange, secret, credentials.password) };
     if (!pass || !links.isActive(pass)) await guard.chargeStranger(exchange);
     if (!pass) throw new MtError('NO_SUCH_LINK', 'This is no link');
-    const link = await links.open(pass, { signal, timeoutMs: TIMES.trackersMs });
+    const link = await links.open(pass, { signal, timeoutMs: TIMEOUTS.trackersMs });
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       try {
         guard.requireOwnOrigin(exchange, true);
@@ -77,12 +77,12 @@ export class LinkRoutes {
         throw new PublicError('FORBIDDEN', toMtError(error).message);
       }
     }
-    if (link === null) return await this.#askForPassword(exchange, pass.secret, address);
-    exchange.welcome();
+    if (link === null) return await this.#servePasswordForm(exchange, pass.secret, address);
+    exchange.markAuthenticated();
     const visit = { exchange, address, pass, link };
     await links.use(pass, async (access) => {
       if (link.mode === 'upload') return await this.#serveUploads(visit);
-      if (isToBeServed(exchange, ['GET', 'HEAD'], 'This link takes no uploads'))
+      if (checkMethod(exchange, ['GET', 'HEAD'], 'This link takes no uploads'))
         await serveContent(this.#context, visit, access);
     });
   }
@@ -100,7 +100,7 @@ export class LinkRoutes {
   /**
    * Serves the password form and handles its submission. The page reveals nothing about the link until it is unlocked.
    */
-  async #askForPassword(exchange: Exchange, secret: Secret, { prefix, word, rest }: LinkAddress): Promise<void> {
+  async #servePasswordForm(exchange: Exchange, secret: Secret, { prefix, word, rest }: LinkAddress): Promise<void> {
     const { request, response } = exchange;
     if (prefix !== 's' || !['GET', 'HEAD', 'POST'].includes(request.method!)) {
       throw new MtError('BAD_CREDENTIALS', 'This link needs its password');
@@ -115,12 +115,12 @@ export class LinkRoutes {
     } catch (error) {
       if (!isMtError(error, 'BAD_CREDENTIALS', 'TOO_MANY_ATTEMPTS')) throw error;
       const isWrong = error.code === 'BAD_CREDENTIALS';
-      const sentence = isWrong ? 'The password is wrong.' : sentenceOf(forVisitor(error));
-      sendPage(exchange, isWrong ? 403 : statusOf(error), passwordPage(sentence));
+      const sentence = isWrong ? 'The password is wrong.' : plainMessageOf(errorForVisitor(error));
+      sendPage(exchange, isWrong ? 403 : httpStatusOf(error), passwordPage(sentence));
     }
   }
 
-  async #serveUploads(visit: Visit): Promise<void> {
+  async #serveUploads(visit: LinkVisit): Promise<void> {
     const { exchange, link, address } = visit;
     const { prefix, word, rest } = address;
     const { method } = exchange.request;
@@ -132,7 +132,7 @@ export class LinkRoutes {
       throw new PublicError('NO_SUCH_FILE', 'This link takes files, and shows none');
     }
     const howToPut = "To upload with PUT, end the address with a slash and the file's name";
-    if (!isToBeServed(exchange, isForm ? ['GET', 'HEAD', 'POST'] : ['PUT'], howToPut)) return;
+    if (!checkMethod(exchange, isForm ? ['GET', 'HEAD', 'POST'] : ['PUT'], howToPut)) return;
     if (method === 'PUT') {
       if (rest === '') throw new PublicError('INVALID_NAME', howToPut);
       await this.#uploads.put(visit);
@@ -140,10 +140,10 @@ export class LinkRoutes {
     }
     if (method !== 'POST') return sendPage(exchange, 200, uploadPage(link, word, null));
     const { files, error } = await this.#uploads.post(visit);
-    const problem = error ? forVisitor(error) : null;
+    const problem = error ? errorForVisitor(error) : null;
     const refusal = problem ?? files.find((file) => file.refusal)?.refusal;
-    const answers = files.map(({ name, refusal }) => ({ name, problem: refusal && sentenceOf(refusal) }));
-    const page = uploadPage(link, word, { files: answers, problem: problem && sentenceOf(problem) });
-    sendPage(exchange, refusal ? statusOf(refusal) : 200, page);
+    const answers = files.map(({ name, refusal }) => ({ name, problem: refusal && plainMessageOf(refusal) }));
+    const page = uploadPage(link, word, { files: answers, problem: problem && plainMessageOf(problem) });
+    sendPage(exchange, refusal ? httpStatusOf(refusal) : 200, page);
   }
 }

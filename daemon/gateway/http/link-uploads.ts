@@ -16,8 +16,8 @@ import type { Sender } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody, whileAllowed } from './exchange.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
-import type { Visit } from './link-visit.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import type { LinkVisit } from './link-visit.ts';
 import { ignoreRulesOf } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
@@ -27,7 +27,7 @@ const FORM_BYTES_MAX = 1024 * 1024;
 const REFUSED_NAMES_MAX = 100;
 
 /** The result for one file of a form. `refusal` is null if the file was stored. */
-interface Answer {
+interface FileResult {
   readonly name: string;
   readonly refusal: MtError | null;
 }
@@ -42,7 +42,7 @@ export const LINK_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
   details: ['details', storedFormat({ name: 'name', mtimeMs: 'mtimeMs' })],
 });
 
-interface Arriving extends Details {
+interface IncomingFile extends Details {
   readonly sizeBytes: number | null;
   readonly body: () => AsyncIterable<Buffer>;
   readonly signal: AbortSignal;
@@ -50,7 +50,7 @@ interface Arriving extends Details {
 
 export class LinkUploads {
   readonly #context: RouteContext;
-  readonly #slots = new Slots(AT_ONCE.linkUploads);
+  readonly #slots = new Slots(CONCURRENCY.linkUploads);
   /**
    * The bytes that running PUTs and forms have announced or sent, by link. Together with the link's partial uploads,
    * they may not exceed its quota.
@@ -61,7 +61,7 @@ export class LinkUploads {
     this.#context = context;
   }
 
-  async put(visit: Visit): Promise<void> {
+  async put(visit: LinkVisit): Promise<void> {
     const { exchange, address } = visit;
     requireWholeBody(exchange);
     await this.#inSlot(visit, (signal) =>
@@ -75,7 +75,7 @@ export class LinkUploads {
     );
   }
 
-  async tus(visit: Visit): Promise<void> {
+  async tus(visit: LinkVisit): Promise<void> {
     const { spool, client } = this.#context;
     const { exchange, address, link } = visit;
     const endpoint: TusEndpoint<Details> = {
@@ -86,10 +86,10 @@ export class LinkUploads {
       admit: async ({ filename: name, mtime }, sizeBytes) => {
         if (name === undefined) throw new PublicError('INVALID_NAME', 'Upload-Metadata must have a filename');
         const details = { name, mtimeMs: parseMtime('mtime', mtime) };
-        await spool.refreshFor(link.group_id, sizeBytes);
+        await spool.refreshSyncedGroups(link.group_id, sizeBytes);
         return { user_id: link.user_id, group_id: link.group_id, path: pathFor(visit, name), details };
       },
-      reserve: (sizeBytes) => this.#makeRoom(visit, sizeBytes),
+      reserve: (sizeBytes) => this.#ensureQuota(visit, sizeBytes),
       whileAllowed: (_staged, _isChecked, work) => this.#inSlot(visit, work),
       publishing: async (staged, details, isChecked) => ({
         client,
@@ -101,15 +101,15 @@ export class LinkUploads {
   }
 
   /** Receives a multipart form. @returns a result for each file that was read, and the error that stopped the rest. */
-  async post(visit: Visit): Promise<{ files: Answer[]; error: unknown }> {
+  async post(visit: LinkVisit): Promise<{ files: FileResult[]; error: unknown }> {
     const { exchange, link } = visit;
-    const files: Answer[] = [];
+    const files: FileResult[] = [];
     let refusedCount = 0;
     try {
       const sizeBytes = contentLengthOf(exchange);
       if (sizeBytes === null) throw notForm();
-      if (sizeBytes > link.room!.bytes + FORM_BYTES_MAX) throw noRoom();
-      this.#context.spool.requireRoom(sizeBytes, senderOf(visit));
+      if (sizeBytes > link.room!.bytes + FORM_BYTES_MAX) throw quotaError();
+      this.#context.spool.requireSpace(sizeBytes, senderOf(visit));
       await this.#inSlot(visit, (signal) =>
         readForm(visit, async (name, body) => {
           const now = { ...visit, link: (await this.#context.links.open(visit.pass, { signal }))! };
@@ -128,12 +128,12 @@ export class LinkUploads {
     }
   }
 
-  #inSlot({ exchange, pass, link }: Visit, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const check = (signal: AbortSignal) => this.#context.links.open(pass, { signal, timeoutMs: TIMES.recheckMs });
+  #inSlot({ exchange, pass, link }: LinkVisit, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const check = (signal: AbortSignal) => this.#context.links.open(pass, { signal, timeoutMs: TIMEOUTS.recheckMs });
     return this.#slots.use(link.link_id, () => whileAllowed(exchange, check, work));
   }
 
-  async #receive(visit: Visit, file: Arriving): Promise<void> {
+  async #receive(visit: LinkVisit, file: IncomingFile): Promise<void> {
     const { link_id, user_id: userId, group_id: groupId } = visit.link;
     const { sizeBytes, signal } = file;
     const path = pathFor(visit, file.name);
@@ -145,7 +145,7 @@ export class LinkUploads {
       else this.#claimed.delete(link_id);
     };
     const claim = (bytes: number): void => {
-      this.#makeRoom(visit, bytes, claimedBytes > 0);
+      this.#ensureQuota(visit, bytes, claimedBytes > 0);
       count(bytes);
     };
     async function* body(): AsyncGenerator<Buffer> {
@@ -166,7 +166,7 @@ export class LinkUploads {
    * uploads if that frees enough.
    * @throws MtError TOO_LARGE, DISK_FULL
    */
-  #makeRoom(visit: Visit, sizeBytes: number, isBegun = false): void {
+  #ensureQuota(visit: LinkVisit, sizeBytes: number, isBegun = false): void {
     const { spool } = this.#context;
     const { link_id, room } = visit.link;
     const sender = senderOf(visit);
@@ -179,12 +179,12 @@ export class LinkUploads {
       [bytesOver, filesOver] = [bytesOver - size_bytes, filesOver - 1];
       return bytesOver <= 0 && filesOver <= 0;
     });
-    if (last < 0) throw noRoom();
-    spool.requireRoom(sizeBytes, sender);
+    if (last < 0) throw quotaError();
+    spool.requireSpace(sizeBytes, sender);
     for (const staged of idle.slice(0, last + 1)) spool.staging.discard(staged);
   }
 
-  #publisher({ exchange, pass, link }: Visit, { name, mtimeMs }: Details) {
+  #publisher({ exchange, pass, link }: LinkVisit, { name, mtimeMs }: Details) {
     const { client, peers, log } = this.#context;
     return async (manifest: Uint8Array<ArrayBuffer>, request?: RequestId): Promise<void> => {
       const date = mtimeMs !== undefined && { mtime_ms: mtimeMs };
@@ -196,12 +196,12 @@ export class LinkUploads {
   }
 }
 
-function senderOf({ pass }: Visit): Sender {
+function senderOf({ pass }: LinkVisit): Sender {
   return { kind: 'link', owner: hexOf(hashLinkSecret(pass.secret)) };
 }
 
 /** Validates an uploaded name, and returns its path in the group. @throws MtError INVALID_NAME */
-function pathFor({ link }: Visit, name: string): string {
+function pathFor({ link }: LinkVisit, name: string): string {
   const path = link.path === '' ? name : `${link.path}/${name}`;
   if (isPlainName(name) && ignoreRulesOf(link.room!).ignoredBy(path, false) === null) return path;
   throw new PublicError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
@@ -222,7 +222,7 @@ function isPlainName(name: string): boolean {
  * files but the latest are done.
  */
 async function readForm(
-  { exchange }: Visit,
+  { exchange }: LinkVisit,
   onFile: (name: string, body: AsyncIterable<Buffer>) => Promise<void>,
 ): Promise<void> {
   const type = exchange.request.headers['content-type'] ?? '';
@@ -271,7 +271,7 @@ async function readForm(
   }
 }
 
-function noRoom(): MtError {
+function quotaError(): MtError {
   return new MtError('TOO_LARGE', 'This link has no room for the file', 'Ask its sender for a new one.');
 }
 

@@ -3,7 +3,7 @@ import type { Exchange } from './exchange.ts';
 import type { LinkAddress } from './link-address.ts';
 
 /** A request for a link that the trackers have just accepted. */
-export interface Visit {
+export interface LinkVisit {
   readonly exchange: Exchange;
   readonly address: LinkAddress;
   readonly pass: LinkPass;

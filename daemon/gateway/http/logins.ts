@@ -11,15 +11,15 @@ import { generateCode } from '../../control/accounts/invitations.ts';
 import { secondFactorHandlers } from '../../control/accounts/second-factor.ts';
 import type { Browser } from '../access/browser.ts';
 import type { Credential, Login } from '../access/browsers.ts';
-import { PASSWORD_WAIT } from '../access/passwords.ts';
+import { PASSWORD_CALL_OPTIONS } from '../access/passwords.ts';
 import { browserNameOf } from './browser-name.ts';
 import type { RouteContext } from './context.ts';
 import { cookieOf, type Exchange, readJson, setCookie } from './exchange.ts';
-import { TIMES } from './limits.ts';
+import { TIMEOUTS } from './limits.ts';
 
 /** The session cookie. With the `__Host-` prefix, browsers accept it only from this exact host, over TLS. */
 const COOKIE = '__Host-session';
-const WAIT = { timeoutMs: TIMES.trackersMs } as const;
+const WAIT = { timeoutMs: TIMEOUTS.trackersMs } as const;
 
 export class Logins {
   readonly #context: RouteContext;
@@ -83,7 +83,7 @@ export class Logins {
     const login_code = generated.hashed;
     const login = { userId: browser.userId, password: new_password };
     const renew = () =>
-      this.#begin(exchange, { ...login, code: generated.written(null).code })
+      this.#begin(exchange, { ...login, code: generated.format(null).code })
         .catch((error: unknown) => {
           if (!isMtError(error, 'INVALID_INVITATION')) throw error;
           return this.#begin(exchange, login);
@@ -94,7 +94,7 @@ export class Logins {
         );
     await this.#context.guard.passwords.use(exchange.visitor, async () => {
       try {
-        await browser.client.command('change_password', { old_password, new_password, login_code }, PASSWORD_WAIT);
+        await browser.client.command('change_password', { old_password, new_password, login_code }, PASSWORD_CALL_OPTIONS);
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
@@ -108,12 +108,12 @@ export class Logins {
   }
 
   /** Sets up or removes the authenticator app. */
-  async setApp(
+  async setSecondFactor(
     exchange: Exchange,
     { client, userId }: Browser,
     method: 'second_factor_on' | 'second_factor_off',
   ): Promise<object> {
-    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: PASSWORD_WAIT.timeoutMs };
+    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: PASSWORD_CALL_OPTIONS.timeoutMs };
     const handler = secondFactorHandlers({ client, session: { userId } })[method] as (
       params: object,
     ) => Promise<object>;

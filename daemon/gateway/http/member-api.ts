@@ -8,7 +8,7 @@ import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
-import { originalOf } from '../../base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../base/system/conflict-name.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { groupHandlers } from '../../control/accounts/groups.ts';
 import { commandHandlers } from '../../control/base/commands.ts';
@@ -39,9 +39,9 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
   const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
     const problem = pathProblem(path) ?? pathProblem(to ?? path);
     if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
-    const isDirectory = to === null || (await findListed(client, group_id, path, wait))?.kind === 'directory';
-    const rule = ignoreRulesOf(await readSettings(client, group_id, wait)).ignoredBy(to ?? path, isDirectory);
-    if (rule !== null) throw ignored(to ?? path, rule);
+    const isDirectory = to === null || (await findListedEntry(client, group_id, path, wait))?.kind === 'directory';
+    const rule = ignoreRulesOf(await readGroupSettings(client, group_id, wait)).ignoredBy(to ?? path, isDirectory);
+    if (rule !== null) throw ignoredPathError(to ?? path, rule);
     return await client.command('edit_tree', { group_id, path, to }, wait);
   };
   return {
@@ -69,7 +69,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
       const entries = items.map(
         ({ revision: _revision, ...entry }): EntryRow => ({
           ...entry,
-          state: originalOf(entry.path, entry.file?.publisher) === null ? 'remote' : 'conflict',
+          state: conflictOriginalOf(entry.path, entry.file?.publisher) === null ? 'remote' : 'conflict',
           note: null,
           local_path: null,
         }),
@@ -107,7 +107,7 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
     make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, callOptions(rest)),
     move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, callOptions(rest)),
     delete_entry: async ({ group_id, path, ...rest }, call) => {
-      const isDirectory = (await findListed(client, group_id, path, callOptions(rest)))?.kind === 'directory';
+      const isDirectory = (await findListedEntry(client, group_id, path, callOptions(rest)))?.kind === 'directory';
       if (isDirectory) await purgeHandlers({ client }).remove_directory({ group_id, path, ...rest }, call);
       else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, callOptions(rest));
       return { kept: 0 };
@@ -115,13 +115,13 @@ export function memberHandlers(client: TrackerClient, userId: string): Pick<Hand
   };
 }
 
-export async function findListed(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
+export async function findListedEntry(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
   return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];
 }
 
 /** Reads a group's settings from the first page of its change feed. */
-export async function readSettings(
+export async function readGroupSettings(
   client: TrackerClient,
   group_id: string,
   wait: CallSettings,
@@ -134,6 +134,6 @@ export function ignoreRulesOf({ team, rules }: Pick<GroupSettings, 'team' | 'rul
   return new IgnoreRules({ mode: 'two-way', isTeam: team, group: rules, local: [], nested: [], isDeep: true });
 }
 
-export function ignored(path: string, rule: string): MtError {
+export function ignoredPathError(path: string, rule: string): MtError {
   return new MtError('INVALID_NAME', `The group ignores "${path}", by the rule ${rule}`, 'Choose another name.');
 }

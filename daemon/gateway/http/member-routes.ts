@@ -15,13 +15,13 @@ import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { ownCluster } from '../../control/accounts/invitations.ts';
 import type { Browser } from '../access/browser.ts';
 import { accountHandlers } from './account-api.ts';
-import { IncompleteArchive, restUrlOf } from './archives.ts';
+import { IncompleteArchive, partialArchiveUrlOf } from './archives.ts';
 import type { RouteContext } from './context.ts';
-import { memberOf } from './downloads.ts';
-import { forMember, logFailure, refuse, sentenceOf } from './errors.ts';
-import { checked, type Exchange, numberSchema, pathOf, queryOf, readJson } from './exchange.ts';
+import { memberDownloaderOf } from './downloads.ts';
+import { errorForMember, logFailure, sendError, plainMessageOf } from './errors.ts';
+import { validateInput, type Exchange, numberSchema, pathOf, queryOf, readJson } from './exchange.ts';
 import { groupSettingHandlers } from './group-api.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
 import { Logins } from './logins.ts';
 import { memberHandlers } from './member-api.ts';
 import { isTusPath, MemberUploads } from './member-uploads.ts';
@@ -40,7 +40,7 @@ type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefine
 
 export class MemberRoutes {
   readonly #context: RouteContext;
-  readonly #questions = new Slots(AT_ONCE.questions);
+  readonly #apiCalls = new Slots(CONCURRENCY.apiCalls);
   readonly #uploads: MemberUploads;
   readonly #logins: Logins;
   readonly #purges: PurgeRoute;
@@ -48,7 +48,7 @@ export class MemberRoutes {
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
     ['POST /api/ask/open_invitation', (exchange: Exchange) => this.#logins.openInvitation(exchange)],
-    ['POST /api/server-name', () => this.#context.client.read('read_server_name', {}, { timeoutMs: TIMES.trackersMs })],
+    ['POST /api/server-name', () => this.#context.client.read('read_server_name', {}, { timeoutMs: TIMEOUTS.trackersMs })],
     ['GET /api/packages', (exchange: Exchange) => this.#packages.offers(exchange)],
   ]);
   readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([
@@ -59,16 +59,16 @@ export class MemberRoutes {
     ['POST /api/ask/change_password', (exchange, browser) => this.#logins.changePassword(exchange, browser)],
     [
       'POST /api/ask/second_factor_on',
-      (exchange, browser) => this.#logins.setApp(exchange, browser, 'second_factor_on'),
+      (exchange, browser) => this.#logins.setSecondFactor(exchange, browser, 'second_factor_on'),
     ],
     [
       'POST /api/ask/second_factor_off',
-      (exchange, browser) => this.#logins.setApp(exchange, browser, 'second_factor_off'),
+      (exchange, browser) => this.#logins.setSecondFactor(exchange, browser, 'second_factor_off'),
     ],
     ['POST /api/ask/purge', (exchange, browser) => this.#purges.purge(exchange, browser)],
     ['POST /api/preview', (exchange, browser) => this.#grantPreview(exchange, browser)],
     ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
-    ['POST /api/ask/read_thumbnail', (exchange, browser) => this.#context.thumbnails.answer(exchange, browser)],
+    ['POST /api/ask/read_thumbnail', (exchange, browser) => this.#context.thumbnails.readThumbnail(exchange, browser)],
     ['POST /api/download', (exchange, browser) => this.#checkDownload(exchange, browser)],
     ['GET /api/download', (exchange, browser) => this.#download(exchange, browser)],
     ['POST /api/upload', (exchange, browser) => this.#uploads.check(exchange, browser)],
@@ -92,35 +92,35 @@ export class MemberRoutes {
     if (!credential || !browsers.isActive(credential) || open) await guard.chargeStranger(exchange);
     if (method !== 'GET') guard.requireOwnOrigin(exchange);
     const isTus = isTusPath(pathOf(exchange));
-    const route = isTus ? this.#tus : (this.#routes.get(name) ?? this.#ask);
+    const route = isTus ? this.#tus : (this.#routes.get(name) ?? this.#callMethod);
     try {
-      if (open) return answer(exchange, 200, { result: await open(exchange) });
+      if (open) return respond(exchange, 200, { result: await open(exchange) });
       if (!credential) throw notLoggedIn();
       const result = await browsers.use(credential, (browser) => route(exchange, browser));
-      exchange.welcome();
-      if (result) answer(exchange, 200, { result });
+      exchange.markAuthenticated();
+      if (result) respond(exchange, 200, { result });
     } catch (thrown) {
       const isLoggedOut = isMtError(thrown, 'NOT_LOGGED_IN');
       if (isLoggedOut && credential) await guard.chargeStranger(exchange);
-      if (isLoggedOut && name === 'GET /api/session') return answer(exchange, 200, { result: this.#sessionOf(null) });
+      if (isLoggedOut && name === 'GET /api/session') return respond(exchange, 200, { result: this.#sessionOf(null) });
       if (thrown instanceof IncompleteArchive) {
-        return refuse(exchange, thrown, (status) =>
-          sendText(exchange.response, status, sentenceOf(thrown) + thrown.detailsAt(url)),
+        return sendError(exchange, thrown, (status) =>
+          sendText(exchange.response, status, plainMessageOf(thrown) + thrown.detailsAt(url)),
         );
       }
       if (method === 'GET' || isTus || isMtError(thrown, 'USAGE')) throw thrown;
       logFailure(log, thrown);
       // A failed POST gets status 200, because a browser logs every error status on its console.
-      const error = forMember(thrown);
-      refuse(exchange, error, (status) =>
-        answer(exchange, method === 'POST' && !isLoggedOut ? 200 : status, { error: error.toWire() }),
+      const error = errorForMember(thrown);
+      sendError(exchange, error, (status) =>
+        respond(exchange, method === 'POST' && !isLoggedOut ? 200 : status, { error: error.toWire() }),
       );
     }
   }
 
   readonly #tus: Route = (exchange, browser) => this.#uploads.tus(exchange, browser);
 
-  readonly #ask: Route = async (exchange, browser) => {
+  readonly #callMethod: Route = async (exchange, browser) => {
     const { client, userId } = browser;
     const handlers = {
       ...memberHandlers(client, userId),
@@ -138,9 +138,9 @@ export class MemberRoutes {
       exchange.response.setHeader('allow', methods.join(', ').replace('GET', 'GET, HEAD'));
       throw new MtError('USAGE', 'The server does not offer this', 'Reload the page.');
     }
-    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: TIMES.trackersMs };
+    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: TIMEOUTS.trackersMs };
     const handler = handlers[method] as (...all: unknown[]) => object | Promise<object>;
-    return await this.#questions.use(userId, async () => await handler(params, { signal: exchange.signal }));
+    return await this.#apiCalls.use(userId, async () => await handler(params, { signal: exchange.signal }));
   };
 
   #sessionOf(browser: Browser | null): PageSession {
@@ -157,7 +157,7 @@ export class MemberRoutes {
     const tree = this.#context.downloads.treeOf(from);
     const { signal } = exchange;
     const node = await (version === undefined ? tree.find(path, signal) : tree.findVersion(path, version, signal));
-    exchange.welcome();
+    exchange.markAuthenticated();
     return { from, tree, node };
   }
 
@@ -167,7 +167,7 @@ export class MemberRoutes {
    */
   async #probe(exchange: Exchange, browser: Browser) {
     const wanted = await readJson(exchange, v.object({ ...ofEntry, version: v.optional(countSchema) }));
-    return await this.#questions.use(browser.userId, async () => {
+    return await this.#apiCalls.use(browser.userId, async () => {
       const { tree, node } = await this.#find(exchange, browser, wanted);
       if (node.kind === 'file')
         await tree.read(node, { first: 0, length: Math.min(1, node.size) }, async () => {}, exchange.signal);
@@ -188,10 +188,10 @@ export class MemberRoutes {
     const url = `/api/download?${new URLSearchParams({ group_id, path, ...(version && { version: String(version) }) })}`;
     if (node.kind === 'file') return { url };
     const source = { tree, directory: node, name: nameOf(wanted) };
-    const archive = await this.#questions.use(browser.userId, () => zipOf(source, exchange.signal));
+    const archive = await this.#apiCalls.use(browser.userId, () => zipOf(source, exchange.signal));
     if (!archive.missing) return { url };
     const { count, paths, isGone } = archive.missing;
-    return { url, missing: { count, paths, is_gone: isGone, rest_url: restUrlOf(archive, url) } };
+    return { url, missing: { count, paths, is_gone: isGone, rest_url: partialArchiveUrlOf(archive, url) } };
   }
 
   async #grantPreview(exchange: Exchange, browser: Browser): Promise<object> {
@@ -203,15 +203,15 @@ export class MemberRoutes {
 
   /** Sends a preview. A player requests many ranges, and the tag pins them all to one version. */
   async #sendPreview(exchange: Exchange, browser: Browser): Promise<undefined> {
-    const { tag, ...wanted } = checked(Object.fromEntries(queryOf(exchange)), contentSchema);
+    const { tag, ...wanted } = validateInput(Object.fromEntries(queryOf(exchange)), contentSchema);
     const { from, node } = await this.#find(exchange, browser, wanted);
     if (node.kind !== 'file' || versionTagOf(node) !== tag)
       throw new MtError('NO_SUCH_FILE', 'The file has changed', 'Open it again.');
-    await this.#context.downloads.sendPreview(exchange, memberOf(browser), from, node);
+    await this.#context.downloads.sendPreview(exchange, memberDownloaderOf(browser), from, node);
   }
 
   async #download(exchange: Exchange, browser: Browser): Promise<undefined> {
-    const wanted = checked(Object.fromEntries(queryOf(exchange)), downloadSchema);
+    const wanted = validateInput(Object.fromEntries(queryOf(exchange)), downloadSchema);
     const { group_id, path, version } = wanted;
     const { from, node } = await this.#find(exchange, browser, wanted);
     if (version !== undefined && node.kind !== 'file') throw new MtError('NO_SUCH_FILE', 'This version is not a file');
@@ -240,7 +240,7 @@ export class MemberRoutes {
     };
     try {
       await this.#context.downloads.send(exchange, {
-        by: memberOf(browser),
+        by: memberDownloaderOf(browser),
         from,
         node,
         name: nameOf(wanted),
@@ -250,7 +250,7 @@ export class MemberRoutes {
     } catch (error) {
       // List the failure on the page, since a browser shows no reason.
       if (!exchange.signal.aborted)
-        browser.downloads.add(Object.assign(row, { state: 'failed', reason: forMember(error).message }));
+        browser.downloads.add(Object.assign(row, { state: 'failed', reason: errorForMember(error).message }));
       throw error;
     } finally {
       setTimeout(() => browser.downloads.delete(row), row.state === 'downloading' ? 0 : FINISHED_MS).unref();
@@ -262,6 +262,6 @@ function nameOf({ group_id, path }: { group_id: string; path: string }): string 
   return path.slice(path.lastIndexOf('/') + 1) || group_id;
 }
 
-function answer({ response }: Exchange, status: number, line: object): void {
+function respond({ response }: Exchange, status: number, line: object): void {
   response.writeHead(status, { 'content-type': 'application/x-ndjson' }).end(`${JSON.stringify(line)}\n`);
 }

@@ -15,11 +15,11 @@ import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { describeFlaw, flawOf, GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../../folder/rules/gitignore.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { Browser } from '../access/browser.ts';
-import type { Sender, Staged } from '../spool/staging.ts';
+import type { Sender, StagedFile } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import {
   bodyOf,
-  checked,
+  validateInput,
   contentLengthOf,
   type Exchange,
   numberSchema,
@@ -30,8 +30,8 @@ import {
   requireWholeBody,
   whileAllowed,
 } from './exchange.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
-import { findListed, ignored, ignoreRulesOf, readSettings } from './member-api.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
+import { findListedEntry, ignoredPathError, ignoreRulesOf, readGroupSettings } from './member-api.ts';
 import { serveTus, type TusEndpoint, type TusRecord } from './tus.ts';
 
 const uploadSchema = v.object({
@@ -61,7 +61,7 @@ export const MEMBER_UPLOAD_FORMAT = storedFormat<TusRecord<Details>>({
   ],
 });
 
-type Target = Pick<Staged, 'group_id' | 'path'>;
+type Target = Pick<StagedFile, 'group_id' | 'path'>;
 
 export function isTusPath(path: string): boolean {
   return path === TUS_PATH || path.startsWith(`${TUS_PATH}/`);
@@ -69,7 +69,7 @@ export function isTusPath(path: string): boolean {
 
 export class MemberUploads {
   readonly #context: RouteContext;
-  readonly #slots = new Slots(AT_ONCE.memberUploads);
+  readonly #slots = new Slots(CONCURRENCY.memberUploads);
 
   constructor(context: RouteContext) {
     this.#context = context;
@@ -83,7 +83,7 @@ export class MemberUploads {
   async put(exchange: Exchange, browser: Browser): Promise<object> {
     requireWholeBody(exchange);
     const sizeBytes = contentLengthOf(exchange);
-    const meant = checked(Object.fromEntries(queryOf(exchange)), uploadSchema);
+    const meant = validateInput(Object.fromEntries(queryOf(exchange)), uploadSchema);
     const { details, ...target } = await this.#admit(exchange, browser, meant, sizeBytes ?? 0);
     await this.#whileAllowed(exchange, browser, target, (signal) =>
       this.#context.spool.accept({
@@ -110,12 +110,12 @@ export class MemberUploads {
       sizeBytesMax: spool.sizeBytesMax,
       admit: async ({ filename: path, mtime, expect = '0', ...rest }, sizeBytes) => {
         const mtime_ms = String(parseMtime('mtime', mtime) ?? Date.now());
-        const meant = checked({ ...rest, path, expect, mtime_ms }, uploadSchema);
+        const meant = validateInput({ ...rest, path, expect, mtime_ms }, uploadSchema);
         return { user_id, ...(await this.#admit(exchange, browser, meant, sizeBytes)) };
       },
       whileAllowed: async (staged, isChecked, work) => {
         if (!isChecked)
-          await requireWriter(browser, staged.group_id, { signal: exchange.signal, timeoutMs: TIMES.trackersMs });
+          await requireWriter(browser, staged.group_id, { signal: exchange.signal, timeoutMs: TIMEOUTS.trackersMs });
         await this.#whileAllowed(exchange, browser, staged, work);
       },
       publishing: async (staged, details, isChecked) => {
@@ -138,7 +138,7 @@ export class MemberUploads {
   ): Promise<Target & { details: Details }> {
     const check = await this.#check(browser, meant, sizeBytes, exchange.signal);
     const { path, as_of, existing } = check;
-    exchange.welcome();
+    exchange.markAuthenticated();
     requireUsableName(check);
     const sha1 = existing?.sha1;
     if ((existing?.revision ?? 0) !== expect || (expect_sha1 ?? sha1) !== sha1) {
@@ -154,7 +154,7 @@ export class MemberUploads {
     { group_id }: Target,
     work: (signal: AbortSignal) => Promise<R>,
   ) {
-    const check = (signal: AbortSignal) => requireWriter(browser, group_id, { signal, timeoutMs: TIMES.recheckMs });
+    const check = (signal: AbortSignal) => requireWriter(browser, group_id, { signal, timeoutMs: TIMEOUTS.recheckMs });
     return this.#slots.use(browser.userId, () => whileAllowed(exchange, check, work));
   }
 
@@ -179,11 +179,11 @@ export class MemberUploads {
   ): Promise<UploadCheck> {
     const { spool, downloads } = this.#context;
     const { client, access } = browser;
-    const wait = { signal, timeoutMs: TIMES.trackersMs };
+    const wait = { signal, timeoutMs: TIMEOUTS.trackersMs };
     const settings = await requireWriter(browser, group_id, wait);
     if (sizeBytes !== null) {
-      await spool.refreshFor(group_id, sizeBytes);
-      spool.requireRoom(sizeBytes, senderOf(browser), group_id);
+      await spool.refreshSyncedGroups(group_id, sizeBytes);
+      spool.requireSpace(sizeBytes, senderOf(browser), group_id);
     }
     const {
       path,
@@ -192,8 +192,8 @@ export class MemberUploads {
     } = (client.connection?.version ?? 0) < PROTOCOL_SINCE.pathDetails
       ? { path: meant.path, revision: null, similar: undefined }
       : await client.read('follow_path', { group_id, path: meant.path, revision: meant.as_of ?? null }, wait);
-    if (parentOf(similar) !== parentOf(path)) throw differsInCase(similar);
-    const entry = await findListed(client, group_id, similar, wait);
+    if (parentOf(similar) !== parentOf(path)) throw caseCollisionError(similar);
+    const entry = await findListedEntry(client, group_id, similar, wait);
     const existing = entry && {
       path: similar,
       is_file: entry.kind === 'file' && similar === path,
@@ -219,7 +219,7 @@ function senderOf({ client }: Browser): Sender {
  * @throws MtError FORBIDDEN, NOT_MEMBER, NOT_LOGGED_IN …
  */
 async function requireWriter({ client }: Browser, groupId: string, wait: CallSettings): Promise<GroupSettings> {
-  const settings = await readSettings(client, groupId, wait);
+  const settings = await readGroupSettings(client, groupId, wait);
   if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${groupId}, and cannot change it`);
   return settings;
 }
@@ -229,12 +229,12 @@ async function requireWriter({ client }: Browser, groupId: string, wait: CallSet
  * @throws MtError INVALID_NAME, FILE_EXISTS
  */
 function requireUsableName({ path, ignored: rule, existing }: UploadCheck): void {
-  if (rule !== null) throw ignored(path, rule);
-  if (existing && existing.path !== path) throw differsInCase(existing.path);
+  if (rule !== null) throw ignoredPathError(path, rule);
+  if (existing && existing.path !== path) throw caseCollisionError(existing.path);
   if (existing && !existing.is_file) throw new MtError('FILE_EXISTS', `"${path}" exists already, and is not a file`);
 }
 
-export function differsInCase(path: string): MtError {
+export function caseCollisionError(path: string): MtError {
   const message = `"${path}" exists already, and many disks cannot hold names that differ only in case`;
   return new MtError('FILE_EXISTS', message, 'Choose another name.');
 }

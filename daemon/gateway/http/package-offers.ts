@@ -55,7 +55,7 @@ const ON_PHONE = {
 } as const;
 
 /** Returns the installers to offer to a browser. @param url the gateway's URL. */
-export function offersFor(index: PackageIndex, userAgent: string, url: string): PackageOffers {
+export function packageOffersFor(index: PackageIndex, userAgent: string, url: string): PackageOffers {
   const all = FILES.flatMap(([system, platform, title, instructions]): [Platform, PackageOffer][] => {
     const file = index.files.find((one) => one.system === system);
     return file ? [[platform, { title, instructions, url: `/get/${file.name}`, size: file.size }]] : [];

@@ -5,9 +5,9 @@ import { PACKAGE_INDEX_NAME, type PackageIndex } from '../../../codec/http/packa
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { RouteContext } from './context.ts';
-import { type Exchange, isToBeServed, pathOf } from './exchange.ts';
+import { type Exchange, checkMethod, pathOf } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
-import { DAMAGED_PACKAGES, NO_PACKAGES, offersFor } from './package-offers.ts';
+import { DAMAGED_PACKAGES, NO_PACKAGES, packageOffersFor } from './package-offers.ts';
 
 export class PackageRoutes {
   readonly #context: RouteContext;
@@ -24,7 +24,7 @@ export class PackageRoutes {
     const { guard, packages, downloads } = this.#context;
     const { response } = exchange;
     await guard.chargeStranger(exchange);
-    if (!isToBeServed(exchange, ['GET', 'HEAD'], 'This address only answers GET')) return;
+    if (!checkMethod(exchange, ['GET', 'HEAD'], 'This address only answers GET')) return;
     const name = pathOf(exchange).slice('/get/'.length);
     if (name === '')
       return sendBody(response, 200, 'text/html; charset=utf-8', pageOf(await this.offers(exchange)).text);
@@ -44,7 +44,7 @@ export class PackageRoutes {
   async offers({ request }: Exchange): Promise<PackageOffers> {
     const index = await this.#index();
     if (!index) return { version: null, own: null, others: [], problem: this.#whyNone };
-    return offersFor(index, request.headers['user-agent'] ?? '', this.#context.url);
+    return packageOffersFor(index, request.headers['user-agent'] ?? '', this.#context.url);
   }
 
   get #whyNone(): typeof NO_PACKAGES | typeof DAMAGED_PACKAGES {

@@ -11,7 +11,7 @@ export function isPlainHttp(first: Buffer): boolean {
 }
 
 /** Returns the raw HTTP response. @param first the bytes that have arrived. @param url the gateway's URL. */
-export function answerToPlainHttp(first: Buffer, url: string): string {
+export function plainHttpResponse(first: Buffer, url: string): string {
   const start = first.toString('latin1', 0, 8);
   const body = `This port needs https:// instead of http://. The gateway's address is ${url}\n`;
   return [

@@ -1,33 +1,33 @@
 // Purging from the members' page. Nothing undoes a purge, so a browser that was left logged in is not enough: each
 // request carries the account's password, which the trackers check and count as they do a login's.
 import * as v from 'valibot';
-import type { Purged } from '../../../codec/control/purge-api.ts';
+import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
 import { pathFields } from '../../../codec/tracker/lock-api.ts';
 import { purgePath } from '../../control/files/purge.ts';
 import type { Browser } from '../access/browser.ts';
-import { PASSWORD_WAIT } from '../access/passwords.ts';
+import { PASSWORD_CALL_OPTIONS } from '../access/passwords.ts';
 import type { RouteContext } from './context.ts';
 import { explainOldTrackers } from './errors.ts';
 import { type Exchange, readJson } from './exchange.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
 
 const purgeSchema = v.strictObject({ ...pathFields, password: passwordSchema });
 
 export class PurgeRoute {
   readonly #context: RouteContext;
-  readonly #running = new Slots(AT_ONCE.purges);
+  readonly #running = new Slots(CONCURRENCY.purges);
 
   constructor(context: RouteContext) {
     this.#context = context;
   }
 
-  async purge(exchange: Exchange, browser: Browser): Promise<Purged> {
+  async purge(exchange: Exchange, browser: Browser): Promise<PurgeResult> {
     const { password, ...target } = await readJson(exchange, purgeSchema);
     return await this.#running.use(browser.userId, async () => {
       await this.#requirePassword(exchange, browser, password).catch(explainOldTrackers('Deleting for good'));
-      return await purgePath(browser.client, target, { timeoutMs: TIMES.trackersMs });
+      return await purgePath(browser.client, target, { timeoutMs: TIMEOUTS.trackersMs });
     });
   }
 
@@ -35,7 +35,7 @@ export class PurgeRoute {
   async #requirePassword({ visitor }: Exchange, { client }: Browser, password: string): Promise<void> {
     const { guard, log } = this.#context;
     try {
-      await guard.passwords.use(visitor, () => client.command('check_password', { password }, PASSWORD_WAIT));
+      await guard.passwords.use(visitor, () => client.command('check_password', { password }, PASSWORD_CALL_OPTIONS));
     } catch (error) {
       if (!isMtError(error, 'BAD_CREDENTIALS')) throw error;
       log.warn({ kind: 'browser', visitor }, 'a login failed');

@@ -1,15 +1,15 @@
 // A member's rewind. Its plan is held in memory, so the gateway limits the size of a plan, and how many there are at once.
-import type { Rewound } from '../../../codec/control/rewind-api.ts';
+import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../folder/rewind/rewind.ts';
-import { AT_ONCE, Slots } from './limits.ts';
+import { CONCURRENCY, Slots } from './limits.ts';
 
 /** The maximum number of paths in a plan: about 10 MB. */
 const PATHS_MAX = 10_000;
 /** A longer path counts as several. */
 const PATH_LENGTH = 256;
 
-const running = new Slots(AT_ONCE.rewinds);
+const running = new Slots(CONCURRENCY.rewinds);
 
 /**
  * Runs a rewind within the limits on plan size and concurrency.
@@ -20,7 +20,7 @@ export function boundedRewind(
   userId: string,
   request: RewindRequest,
   pathsMax = PATHS_MAX,
-): Promise<Rewound> {
+): Promise<RewindResult> {
   let count = 0;
   const differences: RewindTrackers['differences'] = async (scope) => {
     if (scope.after === null) count = 0;

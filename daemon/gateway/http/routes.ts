@@ -13,10 +13,10 @@ import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-fi
 import { sendText } from '../../../codec/http/send-file.ts';
 import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { RouteContext } from './context.ts';
-import { forMember, logFailure, refuse } from './errors.ts';
-import { type Exchange, isToBeServed, pathOf } from './exchange.ts';
+import { errorForMember, logFailure, sendError } from './errors.ts';
+import { type Exchange, checkMethod, pathOf } from './exchange.ts';
 import { Guard } from './guard.ts';
-import { AT_ONCE, Slots } from './limits.ts';
+import { CONCURRENCY, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { PackageRoutes } from './package-routes.ts';
@@ -36,7 +36,7 @@ export function makeRouter(
   const hsts = protocol === 'https:' && port === '' && { 'strict-transport-security': 'max-age=31536000' };
   const headers = new Map(Object.entries({ ...HEADERS, ...hsts }));
   const files = loadPage(readPage());
-  const requests = new Slots(AT_ONCE.requests);
+  const requests = new Slots(CONCURRENCY.requests);
   const packages = new PackageRoutes(context);
   const members = new MemberRoutes(context, packages);
   const links = new LinkRoutes(context);
@@ -56,7 +56,7 @@ export function makeRouter(
     const file = files.get(path);
     await (file ? guard.chargePageFile(exchange) : guard.chargeStranger(exchange));
     if (!file && path !== '/healthz') throw new MtError('NO_SUCH_FILE', 'There is nothing at this address');
-    if (!isToBeServed(exchange, ['GET', 'HEAD'], 'This address only answers GET')) return;
+    if (!checkMethod(exchange, ['GET', 'HEAD'], 'This address only answers GET')) return;
     if (!file) return sendText(response, 200, 'ok');
     sendPageFile(request, response, file);
   };
@@ -67,7 +67,7 @@ export function makeRouter(
       await requests.use(exchange.visitor, () => route(exchange));
     } catch (error) {
       logFailure(log, error);
-      refuse(exchange, forMember(error));
+      sendError(exchange, errorForMember(error));
     }
   };
 }

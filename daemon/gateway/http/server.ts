@@ -7,22 +7,22 @@ import { type AddressInfo, isIP, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Logger } from 'pino';
-import { closeSignal, cutConnection, noteTransport } from '../../../codec/http/send-file.ts';
+import { closeSignal, resetConnection, recordTransport } from '../../../codec/http/send-file.ts';
 import { formatAddress, plainHost } from '../../../codec/ids.ts';
 import { Admission, addressGroup } from '../../../codec/service/admission.ts';
 import { every } from '../../base/system/ticks.ts';
 import { listenError } from '../../network/peer/listener.ts';
 import type { Certificate } from '../process/certificate.ts';
-import { matcherOf, type Network } from '../process/proxies.ts';
+import { networkMatcherOf, type Network } from '../process/proxies.ts';
 import type { Exchange } from './exchange.ts';
 import {
   CONNECTIONS,
   HEADER_BYTES_MAX,
   STRANGERS_PER_ADDRESS_MAX,
-  TIMES,
+  TIMEOUTS,
   UPLOAD_BYTES_PER_WINDOW_MIN,
 } from './limits.ts';
-import { answerToPlainHttp, isPlainHttp } from './plain-http.ts';
+import { plainHttpResponse, isPlainHttp } from './plain-http.ts';
 import { isForTunnel, type Tunnel } from './tunnel.ts';
 
 /** The ALPN protocol with which a certificate authority validates a name (RFC 8737 §6.2). */
@@ -46,7 +46,7 @@ interface Watched {
   readSinceMs: number;
   writtenBytes: number;
   writtenSinceMs: number;
-  answeredAtMs: number;
+  respondedAtMs: number;
 }
 
 export class HttpServer {
@@ -68,12 +68,12 @@ export class HttpServer {
     proxies,
     log,
   }: { certificate: Certificate | null; proxies: readonly Network[]; log: Logger }) {
-    this.#isProxy = matcherOf(proxies);
+    this.#isProxy = networkMatcherOf(proxies);
     this.#log = log;
     const options = {
       maxHeaderSize: HEADER_BYTES_MAX,
-      headersTimeout: TIMES.headersMs,
-      keepAliveTimeout: TIMES.idleMs,
+      headersTimeout: TIMEOUTS.headersMs,
+      keepAliveTimeout: TIMEOUTS.idleMs,
       connectionsCheckingInterval: 1_000,
       // An upload may take hours. Its pace is checked instead.
       requestTimeout: 0,
@@ -105,7 +105,7 @@ export class HttpServer {
   }
 
   /** Passes each request to the handler, which must never throw. @param url the gateway's URL. */
-  serve(url: string, answer: (exchange: Exchange) => Promise<void>): void {
+  serve(url: string, handler: (exchange: Exchange) => Promise<void>): void {
     this.#url = url;
     const onRequest = (expectsContinue: boolean) => (request: IncomingMessage, response: ServerResponse) => {
       const connection = this.#connections.get(nameOf(request.socket));
@@ -113,7 +113,7 @@ export class HttpServer {
       if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
       // RFC 9112 §3.2.2: the request target may be an absolute URL.
       request.url = request.url!.replace(/^https?:\/\/[^/?]*\/?/i, '/');
-      const begin = () => void answer(this.#exchangeOf(request, response, connection, expectsContinue));
+      const begin = () => void handler(this.#exchangeOf(request, response, connection, expectsContinue));
       if (response.socket) begin();
       else response.once('socket', () => process.nextTick(begin));
     };
@@ -157,7 +157,7 @@ export class HttpServer {
     const server = createTlsServer({
       ...options,
       ...tlsOptionsOf(certificate),
-      handshakeTimeout: TIMES.headersMs,
+      handshakeTimeout: TIMEOUTS.headersMs,
       ALPNCallback(this: TLSSocket, { protocols }) {
         const context = protocols.includes(ACME_PROTOCOL) ? challenge() : null;
         if (!context) return protocols.find((protocol) => protocol === 'http/1.1');
@@ -169,10 +169,10 @@ export class HttpServer {
     // Node's own listener begins the handshake. It is called only once the first byte has shown that this is no plain HTTP.
     const [startTls] = server.listeners('connection') as [(socket: Socket) => void];
     return server.removeAllListeners('connection').on('connection', (socket: Socket) => {
-      const timer = setTimeout(() => socket.destroy(), TIMES.headersMs);
+      const timer = setTimeout(() => socket.destroy(), TIMEOUTS.headersMs);
       socket.on('error', () => {}).once('close', () => clearTimeout(timer));
       socket.once('data', (first: Buffer) => {
-        if (isPlainHttp(first)) return void socket.end(answerToPlainHttp(first, this.#url));
+        if (isPlainHttp(first)) return void socket.end(plainHttpResponse(first, this.#url));
         clearTimeout(timer);
         socket.pause().unshift(first);
         startTls.call(server, socket);
@@ -218,12 +218,12 @@ export class HttpServer {
   ): Exchange {
     const { socket } = request;
     const nowMs = performance.now();
-    noteTransport(socket, connection.socket);
+    recordTransport(socket, connection.socket);
     const watched: Watched = {
       request,
       response,
       connection,
-      answeredAtMs: Infinity,
+      respondedAtMs: Infinity,
       readBytes: socket.bytesRead,
       readSinceMs: nowMs,
       writtenBytes: 0,
@@ -237,7 +237,7 @@ export class HttpServer {
     response.once('close', () => {
       request.resume();
       connection.requestCount--;
-      watched.answeredAtMs = performance.now();
+      watched.respondedAtMs = performance.now();
       if (request.complete) this.#watched.delete(watched);
       if (response.headersSent)
         this.statusCounts.set(response.statusCode, (this.statusCounts.get(response.statusCode) ?? 0) + 1);
@@ -250,11 +250,11 @@ export class HttpServer {
       visitor: this.#visitorOf(request),
       isForwardedInClear: isProxied && request.headers['x-forwarded-proto'] === 'http',
       stalledMs: () => (socket.writableLength > 0 ? performance.now() - watched.writtenSinceMs : 0),
-      welcome: () => {
-        this.#admission.welcome(connection.name);
+      markAuthenticated: () => {
+        this.#admission.markAuthenticated(connection.name);
         connection.strangers?.delete(connection);
       },
-      askForBody: () => {
+      sendContinue: () => {
         if (expectsContinue) response.writeContinue();
         expectsContinue = false;
         watched.readSinceMs = performance.now();
@@ -291,13 +291,13 @@ export class HttpServer {
       if (bytesWritten !== watched.writtenBytes || writableLength === 0) {
         Object.assign(watched, { writtenBytes: bytesWritten, writtenSinceMs: nowMs });
       }
-      const isAnswered = watched.answeredAtMs <= nowMs;
-      const isReusable = isAnswered && request.complete && !request.socket.writableEnded;
+      const hasResponded = watched.respondedAtMs <= nowMs;
+      const isReusable = hasResponded && request.complete && !request.socket.writableEnded;
       if (connection.socket.destroyed || isReusable) this.#watched.delete(watched);
       // The rest of a refused body is drained briefly, because a reset would overtake the response.
-      else if (nowMs - watched.answeredAtMs > TIMES.lingerMs) connection.socket.destroy();
-      else if (nowMs - watched.readSinceMs > TIMES.bodyWindowMs) request.socket.destroy();
-      else if (nowMs - watched.writtenSinceMs > TIMES.sendMs) cutConnection(response);
+      else if (nowMs - watched.respondedAtMs > TIMEOUTS.lingerMs) connection.socket.destroy();
+      else if (nowMs - watched.readSinceMs > TIMEOUTS.bodyWindowMs) request.socket.destroy();
+      else if (nowMs - watched.writtenSinceMs > TIMEOUTS.sendMs) resetConnection(response);
     }
   }
 }

@@ -2,15 +2,15 @@
 // hash of a whole piece. Whatever does not arrive here is left to the reader, which tries again and explains a failure.
 import type { FileNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { BatchLinks } from '../../transfers/fetch/batch/batch-links.ts';
-import { Round } from '../../transfers/fetch/batch/round.ts';
+import { BatchConnectionPool } from '../../transfers/fetch/batch/batch-links.ts';
+import { BatchRound } from '../../transfers/fetch/batch/round.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { Reader } from '../../transfers/reader/reader.ts';
-import { TIMES } from './limits.ts';
+import { TIMEOUTS } from './limits.ts';
 
 type Fetched = Map<FileNode, Uint8Array>;
 
-interface SmallFilesParts {
+interface SmallFilesDeps {
   readonly reader: Reader;
   readonly access: ReadAccess;
   readonly groupId: string;
@@ -18,19 +18,19 @@ interface SmallFilesParts {
   readonly isSpooled: (hash: string) => boolean;
 }
 
-export class SmallFiles {
-  readonly #parts: SmallFilesParts;
-  readonly #links: BatchLinks;
+export class SmallFilePrefetcher {
+  readonly #deps: SmallFilesDeps;
+  readonly #connections: BatchConnectionPool;
 
-  constructor(parts: SmallFilesParts) {
-    this.#parts = parts;
-    this.#links = new BatchLinks(parts.access.fetching);
+  constructor(deps: SmallFilesDeps) {
+    this.#deps = deps;
+    this.#connections = new BatchConnectionPool(deps.access.fetching);
   }
 
   /** Fetches as many of the files as possible into memory. Implements `ZipSource.prefetch`. */
   async fetch(files: readonly FileNode[], signal: AbortSignal): Promise<Fetched> {
     const fetched: Fetched = new Map();
-    const whole = files.filter(({ offset, hash }) => offset === 0 && !this.#parts.isSpooled(hash));
+    const whole = files.filter(({ offset, hash }) => offset === 0 && !this.#deps.isSpooled(hash));
     try {
       if (whole.length > 0) await this.#fetchBatch(whole, fetched, signal);
       for (const adjacent of adjacentInBundles(files)) await this.#readAdjacent(adjacent, fetched, signal);
@@ -41,24 +41,24 @@ export class SmallFiles {
   }
 
   close(): void {
-    this.#links.closeAll(new MtError('CANCELLED', 'The download has ended'));
+    this.#connections.closeAll(new MtError('CANCELLED', 'The download has ended'));
   }
 
   async #fetchBatch(files: readonly FileNode[], fetched: Fetched, signal: AbortSignal): Promise<void> {
-    const { access, groupId } = this.#parts;
+    const { access, groupId } = this.#deps;
     const { trackers, identity } = access.fetching.ports;
     const contents = [...Map.groupBy(files, ({ hash }) => hash).values()];
     const items = contents.map((twins, index) => {
       const { file_name: fileName, hash, size: sizeBytes } = twins[0]!;
       return { index, fileName, hash, sizeBytes, basis: null, manifestHash: Buffer.from(hash, 'hex') };
     });
-    const located = await trackers.locateBatch(groupId, items, { signal, timeoutMs: TIMES.trackersMs });
-    await new Round({
+    const located = await trackers.locateBatch(groupId, items, { signal, timeoutMs: TIMEOUTS.trackersMs });
+    await new BatchRound({
       groupId,
       items,
       located,
       signal,
-      links: this.#links,
+      connections: this.#connections,
       ownFingerprint: identity.fingerprint,
       onContent: ({ index }, bytes) => {
         const copy = new Uint8Array(bytes);
@@ -68,7 +68,7 @@ export class SmallFiles {
   }
 
   async #readAdjacent(files: readonly FileNode[], fetched: Fetched, signal: AbortSignal): Promise<void> {
-    const { reader, access, groupId } = this.#parts;
+    const { reader, access, groupId } = this.#deps;
     const { file_name: fileName, hash, offset: first } = files[0]!;
     const last = files.at(-1)!;
     const bytes = new Uint8Array(last.offset + last.size - first);
@@ -77,7 +77,7 @@ export class SmallFiles {
       bytes.set(part, filled);
       filled += part.length;
     };
-    const wait = { signal, timeoutMs: TIMES.trackersMs };
+    const wait = { signal, timeoutMs: TIMEOUTS.trackersMs };
     await reader.read(access, { groupId, fileName, hash }, { first, length: bytes.length }, keep, wait);
     for (const file of files) fetched.set(file, bytes.subarray(file.offset - first, file.offset - first + file.size));
   }

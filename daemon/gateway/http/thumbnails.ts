@@ -1,15 +1,15 @@
 // Thumbnails for members and for a link's visitors. The decoder takes one picture at a time, so this bounds how many requests wait for it.
 import { once } from 'node:events';
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
-import { readApi, type ThumbnailAnswer } from '../../../codec/control/read-api.ts';
+import { readApi, type ThumbnailResult } from '../../../codec/control/read-api.ts';
 import { PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
 import { THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
-import { type Thumbnails, thumbnailAnswerOf } from '../../transfers/reader/thumbnails.ts';
+import { type Thumbnails, thumbnailResultOf } from '../../transfers/reader/thumbnails.ts';
 import type { Browser } from '../access/browser.ts';
-import { type Audited, type Downloader, type Downloads, memberOf, type TreeChoice } from './downloads.ts';
+import { type AuditedDownloader, type Downloader, type Downloads, memberDownloaderOf, type TreeChoice } from './downloads.ts';
 import { type Exchange, readJson } from './exchange.ts';
-import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
 
 /**
  * The placeholder for a missing thumbnail. A link's page has plain images, which must load. The icon behind the image
@@ -20,7 +20,7 @@ const TRANSPARENT = Buffer.from('<svg xmlns="http://www.w3.org/2000/svg"/>');
 export class ThumbnailRoutes {
   readonly #thumbnails: Thumbnails;
   readonly #downloads: Downloads;
-  readonly #slots = { link: new Slots(AT_ONCE.linkThumbnails), member: new Slots(AT_ONCE.memberThumbnails) };
+  readonly #slots = { link: new Slots(CONCURRENCY.linkThumbnails), member: new Slots(CONCURRENCY.memberThumbnails) };
 
   constructor(thumbnails: Thumbnails, downloads: Downloads) {
     this.#thumbnails = thumbnails;
@@ -28,13 +28,13 @@ export class ThumbnailRoutes {
   }
 
   /** Handles `read_thumbnail` for a member, with the same result as a daemon. */
-  async answer(exchange: Exchange, browser: Browser): Promise<ThumbnailAnswer> {
+  async readThumbnail(exchange: Exchange, browser: Browser): Promise<ThumbnailResult> {
     const { group_id, path, large = false } = await readJson(exchange, readApi.read_thumbnail.params);
     const from = { access: browser.access, groupId: group_id, revision: null };
     const node = await this.#downloads.treeOf(from).find(path, exchange.signal);
-    const wanted = { by: memberOf(browser), from, node };
+    const wanted = { by: memberDownloaderOf(browser), from, node };
     const thumbnail = await (large ? this.#makeLarge(exchange, wanted) : this.#make(exchange, wanted, false));
-    return thumbnailAnswerOf(thumbnail, large);
+    return thumbnailResultOf(thumbnail, large);
   }
 
   /** Sends the large image in the format of `read_thumbnail`, for the viewer on a link's page. */
@@ -42,7 +42,7 @@ export class ThumbnailRoutes {
     const image = await this.#makeLarge(exchange, wanted, name);
     // A slow reader keeps the response in memory, so it counts as a download.
     await this.#downloads.inSlot(exchange, wanted.by, async () => {
-      sendBody(exchange.response, 200, 'application/json', JSON.stringify(thumbnailAnswerOf(image, true)));
+      sendBody(exchange.response, 200, 'application/json', JSON.stringify(thumbnailResultOf(image, true)));
       if (!exchange.response.closed) await once(exchange.response, 'close');
     });
   }
@@ -69,13 +69,13 @@ export class ThumbnailRoutes {
     { by, from: { access, groupId }, node }: Wanted,
     isLarge: boolean,
   ): Promise<Buffer | null> {
-    const request = { access, groupId, isLarge, requester: `${by.kind} ${by.id}`, signal, timeoutMs: TIMES.trackersMs };
+    const request = { access, groupId, isLarge, requester: `${by.kind} ${by.id}`, signal, timeoutMs: TIMEOUTS.trackersMs };
     return this.#slots[by.kind].use(by.id, () => this.#thumbnails.of(node, request));
   }
 }
 
 interface Wanted {
-  readonly by: Audited & Downloader<'link' | 'member'>;
+  readonly by: AuditedDownloader & Downloader<'link' | 'member'>;
   readonly from: TreeChoice;
   readonly node: TreeNode;
 }

@@ -7,8 +7,8 @@ import type { WebSocketServer } from 'ws';
 import { isMtError } from '../../../codec/errors.ts';
 import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import { connectToTunnel } from '../../../codec/service/tunnel-socket.ts';
-import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
-import { ADDRESSES_MAX, Slots, TIMES } from './limits.ts';
+import { streamOverWebSocket, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
+import { ADDRESSES_MAX, Slots, TIMEOUTS } from './limits.ts';
 
 /**
  * The limits on concurrent tunnels. A daemon has one for the tracker, and one for each relayed transfer. `each` is for
@@ -69,7 +69,7 @@ export class Tunnel {
     server.handleUpgrade(request, socket, head, (webSocket) => {
       isOpen = true;
       onAdmitted();
-      const stream = streamOf(webSocket).on('error', () => {});
+      const stream = streamOverWebSocket(webSocket).on('error', () => {});
       stream.pipe(tracker).pipe(stream);
       stream.once('close', () => tracker.destroySoon());
       tracker.once('close', () => stream.end().resume());
@@ -80,7 +80,7 @@ export class Tunnel {
       tracker.destroy();
     };
     // A close by the tracker goes unnoticed behind unread bytes, so time out.
-    tracker.setTimeout(TIMES.sendMs, cut);
+    tracker.setTimeout(TIMEOUTS.sendMs, cut);
     await Promise.race([visitorGone, trackerGone]);
     const timer = setTimeout(cut, LINGER_MS).unref();
     await Promise.all([visitorGone, trackerGone]);

@@ -5,10 +5,10 @@ import { isUtf8 } from 'node:buffer';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import type { StoredFormat } from '../../../codec/stored-format.ts';
-import type { Publishing, Spool } from '../spool/spool.ts';
-import { type NewStaged, type Sender, STAGED_TTL_MS, type Staged } from '../spool/staging.ts';
+import type { PublishOptions, Spool } from '../spool/spool.ts';
+import { type NewStagedFile, type Sender, STAGED_TTL_MS, type StagedFile } from '../spool/staging.ts';
 import { PublicError } from './errors.ts';
-import { bodyOf, contentLengthOf, type Exchange, isToBeServed, requireWholeBody } from './exchange.ts';
+import { bodyOf, contentLengthOf, type Exchange, checkMethod, requireWholeBody } from './exchange.ts';
 
 const VERSION = '1.0.0';
 const EXTENSIONS = 'creation,creation-with-upload,expiration,termination';
@@ -40,16 +40,16 @@ export interface TusEndpoint<Details> {
   admit(
     metadata: Metadata,
     sizeBytes: number,
-  ): Promise<Pick<NewStaged, 'user_id' | 'group_id' | 'path'> & { details: Details }>;
+  ): Promise<Pick<NewStagedFile, 'user_id' | 'group_id' | 'path'> & { details: Details }>;
   /** Enforces the endpoint's own quota, in the same event loop turn in which the spool reserves the space. */
   reserve?(sizeBytes: number): void;
   /** Runs `work` while the sender may upload. @param isChecked `admit` has just checked that right. */
-  whileAllowed(staged: Staged, isChecked: boolean, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
+  whileAllowed(staged: StagedFile, isChecked: boolean, work: (signal: AbortSignal) => Promise<void>): Promise<void>;
   /**
    * Returns how to publish a complete upload.
    * @param isChecked false if the rules for names may have changed since `admit`.
    */
-  publishing(staged: Staged, details: Details, isChecked: boolean): Promise<Omit<Publishing, 'signal'>>;
+  publishing(staged: StagedFile, details: Details, isChecked: boolean): Promise<Omit<PublishOptions, 'signal'>>;
 }
 
 interface Call<Details> {
@@ -70,7 +70,7 @@ export async function serveTus<D>(exchange: Exchange, spool: Spool, endpoint: Tu
   response.setHeader('tus-resumable', VERSION).setHeader('tus-version', VERSION);
   if (method === 'OPTIONS')
     response.setHeader('tus-extension', EXTENSIONS).setHeader('tus-max-size', endpoint.sizeBytesMax);
-  if (!isToBeServed(exchange, id === '' ? ['POST'] : ['HEAD', 'PATCH', 'DELETE'], 'This address is for tus')) return;
+  if (!checkMethod(exchange, id === '' ? ['POST'] : ['HEAD', 'PATCH', 'DELETE'], 'This address is for tus')) return;
   if (headers['tus-resumable'] !== VERSION) return sendText(response, 412, `Send the header Tus-Resumable: ${VERSION}`);
   const hasBytes = method === 'PATCH' || (method === 'POST' && contentLengthOf(exchange) !== 0);
   if (hasBytes && headers['content-type']?.toLowerCase() !== BYTES_TYPE)
@@ -80,13 +80,13 @@ export async function serveTus<D>(exchange: Exchange, spool: Spool, endpoint: Tu
   if (method === 'POST') return await create(call);
   const staged = find(call, id);
   await endpoint.whileAllowed(staged, false, async (signal) => {
-    exchange.welcome();
+    exchange.markAuthenticated();
     if (method === 'HEAD') await catchUp(call, id);
     if (method === 'PATCH') await patch(call, id, signal);
     if (method === 'DELETE') await spool.staging.hold(id, async () => spool.staging.discard(staged));
   });
   if (method === 'DELETE') return void response.writeHead(204).end();
-  answer(call, id, method === 'HEAD' ? 200 : 204);
+  respond(call, id, method === 'HEAD' ? 200 : 204);
 }
 
 /**
@@ -117,10 +117,10 @@ async function create<D>(call: Call<D>): Promise<void> {
     await receiveNew(call, staged);
   }
   exchange.response.setHeader('location', `${endpoint.path}/${staged.id}`);
-  answer(call, staged.id, 201);
+  respond(call, staged.id, 201);
 }
 
-function receiveNew<D>(call: Call<D>, staged: Staged): Promise<void> {
+function receiveNew<D>(call: Call<D>, staged: StagedFile): Promise<void> {
   const { staging } = call.spool;
   return staging.hold(staged.id, async (superseded) => {
     let receiving: Promise<void> | undefined;
@@ -150,7 +150,7 @@ async function patch<D>(call: Call<D>, id: string, signal: AbortSignal): Promise
   });
 }
 
-async function receive<D>(call: Call<D>, staged: Staged, signal: AbortSignal, isChecked: boolean): Promise<void> {
+async function receive<D>(call: Call<D>, staged: StagedFile, signal: AbortSignal, isChecked: boolean): Promise<void> {
   // A creation without bytes needs no file and no flush. If a power cut takes its row, the client creates the upload again.
   if (contentLengthOf(call.exchange) === 0 && staged.offset_bytes < staged.size_bytes) return;
   async function* body(): AsyncGenerator<Buffer> {
@@ -185,7 +185,7 @@ async function publishIfWhole<D>(call: Call<D>, id: string, isChecked: boolean):
   await call.spool.publishStaged(id, { ...publishing, signal: NEVER });
 }
 
-function answer<D>(call: Call<D>, id: string, status: number): void {
+function respond<D>(call: Call<D>, id: string, status: number): void {
   const { response } = call.exchange;
   const staged = find(call, id);
   const { size_bytes, offset_bytes, state, touched_at } = staged;
@@ -198,7 +198,7 @@ function answer<D>(call: Call<D>, id: string, status: number): void {
 }
 
 /** Returns the sender's upload. Another credential's upload is treated as missing. @throws MtError NO_SUCH_FILE */
-function find<D>({ spool, endpoint: { sender } }: Call<D>, id: string): Staged {
+function find<D>({ spool, endpoint: { sender } }: Call<D>, id: string): StagedFile {
   const staged = spool.staging.get(id);
   if (staged?.kind !== sender.kind || staged.owner !== sender.owner) throw noSuchUpload();
   return staged;

@@ -13,17 +13,17 @@ import { ownHosts } from '../../base/system/network.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { PeerPorts, TrackerPort } from '../../network/flow/ports.ts';
 import { peerTlsOptions } from '../../network/peer/auth/tls.ts';
-import { type KeptPort, ListenPort } from '../../network/peer/listen-port.ts';
-import { type Admitted, PeerListener } from '../../network/peer/listener.ts';
+import { type PersistedPort, ListenPort } from '../../network/peer/listen-port.ts';
+import { type AdmittedPeer, PeerListener } from '../../network/peer/listener.ts';
 import { LocalAddresses } from '../../network/peer/nat/local-addresses.ts';
 import { ReversalRequester } from '../../network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from '../../network/peer/nat/reversal-responder.ts';
-import { Serving } from '../../network/peer/serve/serving.ts';
+import { PeerServer } from '../../network/peer/serve/serving.ts';
 import { closeResources, makeResources, type SwarmResources } from '../../network/peer/swarm/resources.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { makeTrackerPort, ofBearers } from '../../network/trackers/tracker-port.ts';
+import { makeTrackerPort, bearerParamsOf } from '../../network/trackers/tracker-port.ts';
 import type { ClusterTrust } from '../../network/trackers/trust.ts';
-import type { Copies } from '../../storage/local-content/copies.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { FetchContext } from '../../transfers/fetch/context.ts';
 
 /**
@@ -32,13 +32,13 @@ import type { FetchContext } from '../../transfers/fetch/context.ts';
  */
 const RECHECK_MS = 2_000;
 
-interface PeerPortParts {
+interface PeerPortDeps {
   /** The tracker client that uses the gateway's own key. */
   readonly client: TrackerClient;
   readonly trust: ClusterTrust;
-  readonly copies: Copies;
+  readonly copies: LocalCopies;
   readonly listen: Address | null;
-  readonly keptPort: KeptPort;
+  readonly keptPort: PersistedPort;
   readonly log: Logger;
 }
 
@@ -52,9 +52,9 @@ export class PeerPort {
   /** The gateway's own tracker calls. It has no session, so calls that need a session are refused. */
   readonly trackers: TrackerPort;
   readonly addresses: LocalAddresses;
-  readonly #parts: PeerPortParts;
+  readonly #deps: PeerPortDeps;
   readonly #resources: SwarmResources;
-  readonly #serving: Serving;
+  readonly #serving: PeerServer;
   readonly #listener: PeerListener;
   readonly #listenPort: ListenPort;
   readonly #responder: ReversalResponder;
@@ -62,18 +62,18 @@ export class PeerPort {
   readonly #timer: Ticker;
   readonly #closing = new AbortController();
 
-  constructor(parts: PeerPortParts) {
-    const { client, listen, keptPort, log } = parts;
-    this.#parts = parts;
+  constructor(deps: PeerPortDeps) {
+    const { client, listen, keptPort, log } = deps;
+    this.#deps = deps;
     this.#resources = makeResources({ up: 0, down: 0 }, (error) => {
       throw error;
     });
     this.trackers = {
       ...makeTrackerPort(client, log),
       checkBearers: async (bearers, wait) =>
-        (await client.read('spool_check_holders', ofBearers(bearers), wait)).standings,
+        (await client.read('spool_check_holders', bearerParamsOf(bearers), wait)).standings,
     };
-    this.#serving = new Serving(this.#portsOf(client.identity, this.trackers), this.#resources, log);
+    this.#serving = new PeerServer(this.#portsOf(client.identity, this.trackers), this.#resources, log);
     const tls = peerTlsOptions(client.identity);
     const requesterOf = (call: string) => [...this.#requesters.keys()].find((one) => one.isWaitingFor(call));
     this.#listener = new PeerListener(
@@ -114,10 +114,10 @@ export class PeerPort {
    * @throws MtError ADDRESS_IN_USE, PERMISSION
    */
   async open(): Promise<void> {
-    const { client, log } = this.#parts;
+    const { client, log } = this.#deps;
     await this.#listenPort.open();
     client
-      .watch('watch_calls', {}, (call) => this.#responder.answer(call), this.#closing.signal)
+      .watch('watch_calls', {}, (call) => this.#responder.dialBack(call), this.#closing.signal)
       .catch((error: unknown) => log.warn({ err: error }, 'members behind a firewall cannot ask to be dialled'));
   }
 
@@ -128,7 +128,7 @@ export class PeerPort {
     this.#requesters.set(reversalRequester, context);
     const ports = this.#portsOf(identity, trackers);
     return {
-      fetching: { ports, resources: this.#resources, dialler: { context, reversalRequester }, log: this.#parts.log },
+      fetching: { ports, resources: this.#resources, dialler: { context, reversalRequester }, log: this.#deps.log },
       close: () => void this.#requesters.delete(reversalRequester),
     };
   }
@@ -147,7 +147,7 @@ export class PeerPort {
    * Admits a peer after checking it at the trackers, since a ticket outlives a removal. Without a quorum, no peer is
    * admitted.
    */
-  async #admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
+  async #admit(hello: WantHello, fingerprint: string): Promise<AdmittedPeer> {
     const admitted = await this.#serving.admit(hello, fingerprint);
     const bearer = { userId: admitted.ticket.user_id, fingerprint, groupId: hello.group_id };
     const [standing] = await this.trackers.checkBearers([bearer], {
@@ -159,7 +159,7 @@ export class PeerPort {
   }
 
   #portsOf(identity: TlsIdentity, trackers: TrackerPort): PeerPorts {
-    const { client, trust, copies } = this.#parts;
+    const { client, trust, copies } = this.#deps;
     const rest = {
       userId: () => '',
       clusterKeys: () => trust.keys,

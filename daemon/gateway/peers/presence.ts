@@ -9,11 +9,11 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { TrackerList } from './tracker-list.ts';
 
-type Answer = Result<TrackerApi, 'gateway_heartbeat'>;
+type HeartbeatResponse = Result<TrackerApi, 'gateway_heartbeat'>;
 
 const RETRY_MS = 500;
 
-interface PresenceParts {
+interface PresenceDeps {
   readonly client: TrackerClient;
   readonly trackerList: TrackerList;
   readonly peers: PeerPort;
@@ -23,17 +23,17 @@ interface PresenceParts {
 export class Presence {
   /** Why the last heartbeat failed; null if it did not. */
   problem: MtError | null = new MtError('TRACKER_UNREACHABLE', 'No tracker has answered yet');
-  readonly #parts: PresenceParts;
+  readonly #deps: PresenceDeps;
   readonly #closing = new AbortController();
-  #next = Promise.withResolvers<Answer>();
+  #next = Promise.withResolvers<HeartbeatResponse>();
 
-  constructor(parts: PresenceParts) {
-    this.#parts = parts;
+  constructor(deps: PresenceDeps) {
+    this.#deps = deps;
     void this.#run();
   }
 
   /** Resolves with the next heartbeat response. */
-  nextAnswer(): Promise<Answer> {
+  nextResponse(): Promise<HeartbeatResponse> {
     return this.#next.promise;
   }
 
@@ -48,8 +48,8 @@ export class Presence {
       this.problem = await this.#beat().then(() => null, toMtError);
       const why = this.problem?.message ?? null;
       if (why !== logged && !signal.aborted) {
-        if (why === null) this.#parts.log.info('the trackers answer again');
-        else this.#parts.log.warn({ why, advice: this.problem!.suggestion }, 'the trackers do not answer');
+        if (why === null) this.#deps.log.info('the trackers answer again');
+        else this.#deps.log.warn({ why, advice: this.problem!.suggestion }, 'the trackers do not answer');
       }
       logged = why;
       await sleep(this.problem ? RETRY_MS : HEARTBEAT_MS, null, { signal }).catch(() => {});
@@ -57,14 +57,14 @@ export class Presence {
   }
 
   async #beat(): Promise<void> {
-    const { client, trackerList, peers } = this.#parts;
+    const { client, trackerList, peers } = this.#deps;
     const { addresses } = peers;
     const wait = { timeoutMs: HEARTBEAT_MS, signal: this.#closing.signal };
     const reach = { addresses: [...addresses.others] };
     const answer = await client.read('gateway_heartbeat', { address: addresses.main, reach }, wait);
-    client.clock.heard(answer.now);
+    client.clock.lastSample(answer.now);
     trackerList.update(answer.trackers);
-    addresses.seenFrom(answer.seen);
+    addresses.setObservedAddress(answer.seen);
     if (answer.spools.some(({ online }) => !online)) {
       await client.command('resume_spools', { address: addresses.main }, wait);
     }

@@ -3,16 +3,16 @@
 // with another id adds its addresses, and removes none.
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
 
 /** The maximum number of addresses kept from earlier clusters: enough for a few. */
 const EARLIER_MAX = 16;
 
 export class TrackerList {
   readonly #client: TrackerClient;
-  readonly #settings: SettingsStore;
+  readonly #settings: SettingsTable;
 
-  constructor(client: TrackerClient, settings: SettingsStore) {
+  constructor(client: TrackerClient, settings: SettingsTable) {
     this.#client = client;
     this.#settings = settings;
     client.hints = settings.get('members_source')?.earlier ?? [];

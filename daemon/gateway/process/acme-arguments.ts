@@ -1,6 +1,6 @@
 // `--domain` and the options that go with it.
 import { domainToASCII } from 'node:url';
-import { reachOf } from '../../../codec/auth/link-secret.ts';
+import { urlReachability } from '../../../codec/auth/link-secret.ts';
 import { ACME_DIRECTORY_DEFAULT, parseDomain } from '../../../codec/control/acme.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { printable } from '../../../codec/ids.ts';
@@ -28,7 +28,7 @@ export function acmeArgumentsOf(settings: Settings<Name>): AcmeArguments | null 
     throw new MtError('USAGE', '--domain and --cert do not go together', advice);
   }
   const directory = settings.read('acme-directory', parseDirectory) ?? ACME_DIRECTORY_DEFAULT;
-  if (directory === ACME_DIRECTORY_DEFAULT && reachOf(`https://${domain}`) === 'private') {
+  if (directory === ACME_DIRECTORY_DEFAULT && urlReachability(`https://${domain}`) === 'private') {
     const advice = `On a local network, use this instead of --domain: --url https://${domain}:8443`;
     throw new MtError('INVALID_ARGUMENT', `Let's Encrypt certifies only public names, and ${domain} is none`, advice);
   }

@@ -11,8 +11,8 @@ import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
 import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
-import { knownTrackers, stateDir } from '../../../codec/system/base/places.ts';
-import { joinUnits, parseCacheSize, parseRoom } from '../../../codec/text/typed-size.ts';
+import { defaultTrackerInfoPath, stateDir } from '../../../codec/system/base/places.ts';
+import { joinUnits, parseCacheSize, parseQuota } from '../../../codec/text/typed-size.ts';
 import { readLastStart } from '../../base/process/last-start.ts';
 import { CACHE_BYTES_DEFAULT } from '../../transfers/reader/slice-cache.ts';
 import { type AcmeArguments, acmeArgumentsOf } from './acme-arguments.ts';
@@ -72,7 +72,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
   const stranded = strandedOf(flags);
   const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
-  const told = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
+  const explicit = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
   const packages = settings.get('packages');
   const isTyped = settings.from('packages') === 'flag' && !flags.unattended && !IS_SUPERVISED;
   return {
@@ -87,7 +87,7 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     clusterKeyFile: settings.get('cluster-key') ?? null,
     dataDir: settings.get('data-dir') ?? defaultDataDir(env),
     cacheBytes: settings.read('cache', parseCacheSize) ?? CACHE_BYTES_DEFAULT,
-    spoolBytes: parseRoom('--spool', settings.get('spool') ?? SPOOL_SIZE_DEFAULT),
+    spoolBytes: parseQuota('--spool', settings.get('spool') ?? SPOOL_SIZE_DEFAULT),
     metricsPort: settings.read('metrics-port', parsePort),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     json: flags.json === true,
@@ -96,10 +96,10 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
     restartArgs: [
       ...(flags.config === undefined ? [] : ['--config', settings.file!]),
       ...(settings.from('tracker-info') === 'file' ? [] : ['--tracker-info', trackerInfoFile]),
-      ...told.flatMap((name) =>
+      ...explicit.flatMap((name) =>
         isSwitch(name) ? `--${settings.isOn(name) ? '' : 'no-'}${name}` : [`--${name}`, settings.get(name)!],
       ),
-      ...(told.includes('packages') ? ['--unattended'] : []),
+      ...(explicit.includes('packages') ? ['--unattended'] : []),
     ],
   };
 }
@@ -122,7 +122,7 @@ function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {
 /** Returns the tracker info file of this user's daemon, or else of this user's tracker. */
 function usualTrackerInfo(env: NodeJS.ProcessEnv): string {
   const ofDaemon = readLastStart(env, { dataDir: undefined, socket: env.MT_SOCKET })?.options['tracker-info'];
-  const found = [ofDaemon, knownTrackers(env)].find((path) => path !== undefined && existsSync(path));
+  const found = [ofDaemon, defaultTrackerInfoPath(env)].find((path) => path !== undefined && existsSync(path));
   if (found) return found;
   throw new MtError(
     'USAGE',

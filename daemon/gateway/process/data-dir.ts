@@ -1,10 +1,10 @@
 // The gateway's data directory and its database. Sessions are not stored: they are derived from a browser's cookie and
 // the gateway's key.
 import { join } from 'node:path';
-import { newerData } from '../../../codec/causes/newer-data.ts';
+import { newerDataError } from '../../../codec/causes/newer-data.ts';
 import { CERTIFICATE_FILES } from '../../../codec/control/acme.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
+import { lockPrivateDir } from '../../../codec/service/private-dir.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { stateError } from '../../base/system/disk-error.ts';
 import { openDurably, type Sqlite } from '../../storage/database/store.ts';
@@ -88,7 +88,7 @@ export function gatewayFiles(dataDir: string) {
 export function openDataDir(dataDir: string): { db: Sqlite; close(): void } {
   const files = gatewayFiles(dataDir);
   try {
-    const release = holdPrivateDir(dataDir, files);
+    const release = lockPrivateDir(dataDir, files);
     if (!release) {
       const advice = `To start a second one, add: --data-dir ${shellWord(`${dataDir}-2`)}`;
       throw new MtError('DATA_DIR_LOCKED', `Another program already uses the data directory ${dataDir}`, advice);
@@ -109,5 +109,5 @@ function migrate(db: Sqlite): void {
   const steps = [...MIGRATIONS.slice(version), `PRAGMA user_version = ${MIGRATIONS.length}`];
   if (version < MIGRATIONS.length) db.transaction(() => db.exec(steps.join('\n')))();
   if (version <= MIGRATIONS.length) return;
-  throw newerData('INTERNAL', db.name);
+  throw newerDataError('INTERNAL', db.name);
 }

@@ -26,7 +26,7 @@ export function parseProxies(option: string, text: string): Network[] {
 }
 
 /** Returns a predicate that tests whether a text is an IP address in one of the networks. */
-export function matcherOf(networks: readonly Network[]): (text: string) => boolean {
+export function networkMatcherOf(networks: readonly Network[]): (text: string) => boolean {
   const list = new BlockList();
   for (const { address, prefixBits } of networks) list.addSubnet(address, prefixBits, familyOf(address));
   return (text) => networks.length > 0 && isIP(text) !== 0 && list.check(text, familyOf(text));

@@ -13,7 +13,7 @@ export async function emptyAfterPurges(
 ): Promise<void> {
   let known: number | null = null;
   while (!signal.aborted) {
-    const { purge_index } = await presence.nextAnswer();
+    const { purge_index } = await presence.nextResponse();
     if (purge_index === known) continue;
     await empty();
     if (known !== null) await sleep(LAST_READ_MS, null, { ref: false }).then(empty);

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { EXIT_OF } from '../../../codec/errors.ts';
-import { ownProgram } from '../../../codec/system/base/own-files.ts';
+import { ownProgramArgument } from '../../../codec/system/base/own-files.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import type { Presence } from '../peers/presence.ts';
 import type { GatewayArguments } from './arguments.ts';
@@ -21,9 +21,9 @@ interface Recording {
  * Records the gateway's URL and key at the trackers, retrying while they lack a quorum.
  * @returns whether they know the URL.
  */
-export async function announce({ url, fingerprint, args, presence, signal }: Recording): Promise<boolean> {
+export async function announceGateway({ url, fingerprint, args, presence, signal }: Recording): Promise<boolean> {
   while (!signal.aborted) {
-    const { gateway_url, is_key_known } = await presence.nextAnswer();
+    const { gateway_url, is_key_known } = await presence.nextResponse();
     if (gateway_url === url && is_key_known !== false) break;
     const options = ['--gateway-url', url, ...(is_key_known === undefined ? [] : ['--gateway-key', fingerprint])];
     const outcome = await setLimits(options, args, signal);
@@ -36,10 +36,10 @@ export async function announce({ url, fingerprint, args, presence, signal }: Rec
 /** Announces again when the trackers begin to lack the key: after their upgrade to rules that record it, or after their restore. */
 export async function keepKeyRecorded(recording: Recording): Promise<void> {
   const { presence, signal } = recording;
-  for (let before = (await presence.nextAnswer()).is_key_known; !signal.aborted; ) {
-    const { gateway_url, is_key_known } = await presence.nextAnswer();
+  for (let before = (await presence.nextResponse()).is_key_known; !signal.aborted; ) {
+    const { gateway_url, is_key_known } = await presence.nextResponse();
     // If the URL is gone too, the cluster admin has withdrawn the gateway.
-    if (is_key_known === false && before !== false && gateway_url !== null) await announce(recording);
+    if (is_key_known === false && before !== false && gateway_url !== null) await announceGateway(recording);
     before = is_key_known;
   }
 }
@@ -53,7 +53,7 @@ function setLimits(
   // Relative to dist/daemon/, where this module is bundled.
   const script = () => fileURLToPath(new URL('../../cluster/bin/mt-trackerd.cjs', import.meta.url));
   const key = clusterKeyFile === null ? [] : ['--cluster-key', clusterKeyFile];
-  const words = [ownProgram('trackerd', script), 'limits', ...options, '--tracker-info', trackerInfoFile];
+  const words = [ownProgramArgument('trackerd', script), 'limits', ...options, '--tracker-info', trackerInfoFile];
   return new Promise((resolve) => {
     execFile(process.execPath, [...words, ...key], { signal }, (error) =>
       resolve(!error ? 'recorded' : error.code === EXIT_OF.NO_QUORUM ? 'later' : 'refused'),

@@ -9,7 +9,7 @@ import type { GatewayArguments } from './arguments.ts';
  * @returns the arguments, with `--agree-tos` added to `restartArgs` after a prompt.
  * @throws MtError USAGE
  */
-export async function withAgreement(args: GatewayArguments): Promise<GatewayArguments> {
+export async function withTermsAgreement(args: GatewayArguments): Promise<GatewayArguments> {
   if (args.acme === null || args.acme.hasAgreed || args.atLogin === false) return args;
   const question = termsQuestion(args.acme.directory);
   if (!args.json && process.stdin.isTTY && process.stderr.isTTY && (await isAnsweredYes(question))) {

@@ -10,13 +10,13 @@ import type { Result } from '../../../codec/wire/rpc.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
 import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { askForProof } from '../../transfers/proof/asker.ts';
+import type { requestProof } from '../../transfers/proof/asker.ts';
 import { gatherProof, type Proof } from '../../transfers/proof/gather.ts';
 import { unlessAborted } from '../../transfers/reader/read-ahead.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import type { Presence } from '../peers/presence.ts';
 import type { Spool, Upload } from './spool.ts';
-import { REFUSALS, StaleClaims } from './stale-claims.ts';
+import { SPOOL_REFUSAL_CODES, StaleClaims } from './stale-claims.ts';
 
 /** A large spool that nobody fetches is checked for at most a tenth of the time, but at least once a minute. */
 const REST_FACTOR = 10;
@@ -25,19 +25,19 @@ const REST_MS_MAX = 60_000;
 type Checked = Result<TrackerApi, 'check_spooled'>;
 type SpoolParams = Pick<Upload, 'user_id' | 'group_id'>;
 
-interface DrainParts {
+interface DrainDeps {
   readonly spool: Spool;
   readonly client: TrackerClient;
   readonly peers: PeerPort;
   readonly presence: Presence;
-  readonly askForProof: typeof askForProof;
+  readonly requestProof: typeof requestProof;
   readonly log: Logger;
   /** Receives the stranded uploads after the first pass, and after each pass that has changed them. */
   readonly onStranded: (uploads: readonly Upload[]) => void;
 }
 
 export class Drain {
-  readonly #parts: DrainParts;
+  readonly #deps: DrainDeps;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   /**
@@ -49,8 +49,8 @@ export class Drain {
   /** The ids that `onStranded` was last given. */
   #reported: string | null = null;
 
-  constructor(parts: DrainParts) {
-    this.#parts = parts;
+  constructor(deps: DrainDeps) {
+    this.#deps = deps;
     this.#running = this.#run();
   }
 
@@ -64,12 +64,12 @@ export class Drain {
   }
 
   async #run(): Promise<void> {
-    const { spool, client, presence, log } = this.#parts;
+    const { spool, client, presence, log } = this.#deps;
     const { signal } = this.#closing;
     const staleClaims = new StaleClaims(spool, client);
     while (!signal.aborted) {
       try {
-        const { spools } = await unlessAborted(presence.nextAnswer(), signal);
+        const { spools } = await unlessAborted(presence.nextResponse(), signal);
         const beganMs = performance.now();
         await this.#pass(spools.map(({ user_id }) => user_id));
         for (const { user_id } of spools) await staleClaims.release(user_id, signal);
@@ -84,7 +84,7 @@ export class Drain {
 
   /** Checks every settled upload once. @param users the users who have a spool here. */
   async #pass(users: readonly string[]): Promise<void> {
-    const { spool } = this.#parts;
+    const { spool } = this.#deps;
     this.#strandedNow = new Map();
     const next = (after?: Upload) => spool.list(after, SPOOLED_CHECKED_MAX);
     for (let page = next(); page.length > 0; page = next(page.at(-1))) {
@@ -99,7 +99,7 @@ export class Drain {
     this.#stranded = new Set(this.#strandedNow.keys());
     const ids = [...this.#stranded].join();
     try {
-      if (ids !== this.#reported) this.#parts.onStranded([...this.#strandedNow.values()]);
+      if (ids !== this.#reported) this.#deps.onStranded([...this.#strandedNow.values()]);
       this.#reported = ids;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
@@ -107,7 +107,7 @@ export class Drain {
   }
 
   async #settle(of: SpoolParams, uploads: readonly Upload[]): Promise<void> {
-    const { spool, client, peers } = this.#parts;
+    const { spool, client, peers } = this.#deps;
     const hashes = [...new Set(uploads.map(({ hash }) => hash))];
     const uploadsOf = (hash: string) =>
       spool.withContent(of.group_id, hash).filter((one) => one.user_id === of.user_id);
@@ -131,7 +131,7 @@ export class Drain {
         .map((content) => ({ ...content, isHere: content.uploads.some((one) => spool.isPresent(one)) }));
       const proven = proof.isFresh() ? contents.filter(({ by, isHere }) => isHere && Array.isArray(by)) : [];
       const reasonOf = (content: (typeof contents)[number], isProven: boolean) =>
-        content.isHere ? reasonToLeave({ ...content, isProven }, client.clock.surelyMs()) : 'missing';
+        content.isHere ? spoolDeletionReason({ ...content, isProven }, client.clock.lowerBoundMs()) : 'missing';
       // The trackers release a content from all spools of this gateway, and another user's upload may still have it.
       const isWithOthers = (hash: string) => spool.withContent(of.group_id, hash).some((one) => spool.isPresent(one));
       const gone = contents.filter((one) => (one.isHere ? reasonOf(one, false) !== null : !isWithOthers(one.hash)));
@@ -162,7 +162,7 @@ export class Drain {
   }
 
   async #prove(of: SpoolParams, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
-    const { client, askForProof } = this.#parts;
+    const { client, requestProof } = this.#deps;
     const { index, contents, ticket } = checked;
     const holders = checked.holders.map((holder) => ({
       ...holder,
@@ -182,7 +182,7 @@ export class Drain {
       {
         nowMs: Date.now,
         locate: async () => ({ index, copies: contents.map(({ copies }) => copies), holders }),
-        ask: (holder, copies) => askForProof(fetching, of.group_id, holder, copies, this.#closing.signal, ticket),
+        confirm: (holder, copies) => requestProof(fetching, of.group_id, holder, copies, this.#closing.signal, ticket),
       },
       needs,
     ).finally(close);
@@ -193,11 +193,11 @@ export class Drain {
    * since it may be the only copy.
    */
   async #onRefused(uploads: readonly Upload[], error: unknown, users: readonly string[]): Promise<void> {
-    const { spool, client } = this.#parts;
-    if (!isMtError(error, ...REFUSALS)) throw error;
-    for (const upload of await this.#passOn(uploads, users)) {
+    const { spool, client } = this.#deps;
+    if (!isMtError(error, ...SPOOL_REFUSAL_CODES)) throw error;
+    for (const upload of await this.#reassign(uploads, users)) {
       const facts = { ...UNKNOWN, uploads: [upload], isProven: false };
-      const reason = spool.isPresent(upload) ? reasonToLeave(facts, client.clock.surelyMs()) : 'missing';
+      const reason = spool.isPresent(upload) ? spoolDeletionReason(facts, client.clock.lowerBoundMs()) : 'missing';
       if (reason) await spool.destroy(upload, reason);
       else this.#noteStranded(upload, toMtError(error).code);
     }
@@ -207,8 +207,8 @@ export class Drain {
    * Reassigns uploads to the user whose spool the trackers now list them in: the group's owner, after a member leaves.
    * @returns the uploads that no spool has.
    */
-  async #passOn(uploads: readonly Upload[], users: readonly string[]): Promise<readonly Upload[]> {
-    const { spool, client } = this.#parts;
+  async #reassign(uploads: readonly Upload[], users: readonly string[]): Promise<readonly Upload[]> {
+    const { spool, client } = this.#deps;
     const { group_id, user_id: refused } = uploads[0]!;
     let rest = uploads;
     for (const user_id of users) {
@@ -216,16 +216,16 @@ export class Drain {
       const params = { user_id, group_id, hashes: rest.map(({ hash }) => bytesOf(hash)) };
       const checked = await client
         .read('check_spooled', params, { signal: this.#closing.signal })
-        .catch(nullOn(...REFUSALS));
+        .catch(nullOn(...SPOOL_REFUSAL_CODES));
       const known = rest.filter((_, at) => checked && !isUnknown(checked.contents[at]!));
-      for (const upload of known) spool.passTo(upload, user_id);
+      for (const upload of known) spool.reassign(upload, user_id);
       rest = rest.filter((upload) => !known.includes(upload));
     }
     return rest;
   }
 
   #noteStranded(upload: Upload, why: string): void {
-    const { spool, log } = this.#parts;
+    const { spool, log } = this.#deps;
     const { id, user_id: user, group_id: group, path } = upload;
     if (!upload.is_published) return;
     this.#strandedNow.set(id, upload);
@@ -248,7 +248,7 @@ function isUnknown({ retired_at, purged }: Standing): boolean {
  * may have the only copy: a restored tracker does not know it. A replaced or deleted upload may be deleted on proof,
  * since its other copy is then in that computer's archive.
  */
-export function reasonToLeave(
+export function spoolDeletionReason(
   content: Standing & {
     readonly uploads: readonly Pick<Upload, 'stored_at' | 'is_published'>[];
     readonly isProven: boolean;
@@ -267,7 +267,7 @@ export function reasonToLeave(
     isVerified: true,
     handle: null,
     archivedAtMs: Math.max(...uploads.map(({ stored_at }) => stored_at)),
-    fate: retired_at === 0 ? 'unreceived' : 'evicted',
+    disposition: retired_at === 0 ? 'unreceived' : 'evicted',
   } as const;
   return destroyReason(facts, nowMs);
 }

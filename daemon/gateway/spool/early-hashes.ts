@@ -11,7 +11,7 @@ import type { FileHasher, HashRequest, PartialHash } from '../../storage/disk/ha
 const FILES_MAX = 32;
 const { signal: NEVER } = new AbortController();
 
-export interface Flushed {
+export interface FlushProgress {
   readonly path: string;
   /** The file's expected size. */
   readonly sizeBytes: number;
@@ -20,7 +20,7 @@ export interface Flushed {
   readonly isFirst: boolean;
 }
 
-interface Early {
+interface HashState {
   readonly sizeBytes: number;
   readonly partial: PartialHash;
   offsetBytes: number;
@@ -29,16 +29,16 @@ interface Early {
   hasFailed: boolean;
 }
 
-export class EarlyHashes {
+export class IncrementalHasher {
   readonly #hasher: FileHasher;
   /** By id, the longest idle first. */
-  readonly #files = new Map<string, Early>();
+  readonly #files = new Map<string, HashState>();
 
   constructor(hasher: FileHasher) {
     this.#hasher = hasher;
   }
 
-  onFlushed(id: string, { path, sizeBytes, offsetBytes, isFirst }: Flushed): void {
+  onFlushed(id: string, { path, sizeBytes, offsetBytes, isFirst }: FlushProgress): void {
     if (offsetBytes === 0 || offsetBytes === sizeBytes) return;
     const early = this.#take(id, sizeBytes) ?? (isFirst ? this.#begin(sizeBytes) : undefined);
     if (!early) return;
@@ -61,7 +61,7 @@ export class EarlyHashes {
     if (early) void Promise.resolve(early.running).then(() => this.#hasher.forget(early.partial));
   }
 
-  #begin(sizeBytes: number): Early {
+  #begin(sizeBytes: number): HashState {
     if (this.#files.size >= FILES_MAX) this.forget(this.#files.keys().next().value!);
     return { sizeBytes, partial: this.#hasher.begin(), offsetBytes: 0, running: null, hasFailed: false };
   }
@@ -70,14 +70,14 @@ export class EarlyHashes {
    * Removes and returns a file's hashing state. State for another size is dropped, since the piece size depends on the
    * file's size.
    */
-  #take(id: string, sizeBytes: number): Early | undefined {
+  #take(id: string, sizeBytes: number): HashState | undefined {
     if (this.#files.get(id)?.sizeBytes !== sizeBytes) this.forget(id);
     const early = this.#files.get(id);
     this.#files.delete(id);
     return early;
   }
 
-  async #catchUp(early: Early, path: string): Promise<void> {
+  async #catchUp(early: HashState, path: string): Promise<void> {
     try {
       await using handle = await open(path, 'r');
       const request = { handle, sizeBytes: early.sizeBytes, signal: NEVER, onProgress: () => {} };

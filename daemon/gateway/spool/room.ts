@@ -4,7 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 /** The minimum size charged for a file, so that the number of empty files is bounded too. */
 export const FILE_BYTES_MIN = 64 * 1024;
 /** An upload of unknown length reserves space in these steps. */
-export const STEP_BYTES = 1024 * 1024;
+export const RESERVATION_STEP_BYTES = 1024 * 1024;
 
 /**
  * The fraction of the spool available to all groups that no computer syncs or keeps, since nothing drains their
@@ -12,7 +12,7 @@ export const STEP_BYTES = 1024 * 1024;
  */
 export const UNSYNCED_SHARE = 1 / 4;
 
-export function full(): MtError {
+export function spoolFullError(): MtError {
   return new MtError(
     'DISK_FULL',
     'The server has no room for this file',
@@ -20,7 +20,7 @@ export function full(): MtError {
   );
 }
 
-export function diskFull(): MtError {
+export function diskFullError(): MtError {
   return new MtError(
     'DISK_FULL',
     "The server's disk has no room for this file",
@@ -28,7 +28,7 @@ export function diskFull(): MtError {
   );
 }
 
-export function unsyncedFull(): MtError {
+export function unsyncedQuotaError(): MtError {
   return new MtError(
     'DISK_FULL',
     'The server has no room for this file, because no computer syncs or keeps its group',

@@ -21,17 +21,17 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import { type DestroyReason, reserveOf } from '../../folder/core/retention.ts';
+import { type DestroyReason, diskReserveOf } from '../../folder/core/retention.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
-import { type Sqlite, syncStore, withoutFsync } from '../../storage/database/store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/store.ts';
 import { FileHasher } from '../../storage/disk/hash.ts';
 import { HashPool } from '../../storage/disk/hash-pool.ts';
 import { type PieceIo, pieceIoFor } from '../../storage/disk/piece-io.ts';
 import type { ContentKey, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
-import { EarlyHashes } from './early-hashes.ts';
-import { diskFull, FILE_BYTES_MIN, full, STEP_BYTES, UNSYNCED_SHARE, unsyncedFull } from './room.ts';
-import { type Sender, type Staged, Staging } from './staging.ts';
-import { type Registrar, takeRequest } from './stored-requests.ts';
+import { IncrementalHasher } from './early-hashes.ts';
+import { diskFullError, FILE_BYTES_MIN, spoolFullError, RESERVATION_STEP_BYTES, UNSYNCED_SHARE, unsyncedQuotaError } from './room.ts';
+import { type Sender, type StagedFile, Staging } from './staging.ts';
+import { type Registrar, allocateRequestId } from './stored-requests.ts';
 import { SyncedGroups } from './synced-groups.ts';
 import { UploadWriter } from './upload-writer.ts';
 
@@ -49,7 +49,7 @@ export interface Upload {
   readonly is_published: number;
 }
 
-export interface Incoming {
+export interface IncomingUpload {
   readonly userId: string;
   readonly groupId: string;
   readonly path: string;
@@ -68,7 +68,7 @@ export interface Incoming {
   readonly sender?: Sender;
 }
 
-export interface Publishing {
+export interface PublishOptions {
   /** The tracker client that `publish` uses. */
   readonly client: Registrar;
   /** Sends the command under this request id. */
@@ -97,7 +97,7 @@ export class Spool implements Holder {
   readonly #log: Logger;
   readonly #io: Promise<PieceIo>;
   readonly #pool = new HashPool();
-  readonly #earlyHashes = new EarlyHashes(new FileHasher(this.#pool, 1));
+  readonly #hasher = new IncrementalHasher(new FileHasher(this.#pool, 1));
   /** The bytes charged for stored uploads, by group. */
   readonly #storedBytes: Map<string, number>;
   /** The uploads that are under way. */
@@ -123,9 +123,9 @@ export class Spool implements Holder {
     this.staging = new Staging({
       db,
       directory: this.#directory,
-      hashes: this.#earlyHashes,
+      hashes: this.#hasher,
       io: this.#io,
-      makeRoom: (sizeBytes, file) => this.#makeRoom(sizeBytes, file, file.group_id),
+      ensureSpace: (sizeBytes, file) => this.#ensureSpace(sizeBytes, file, file.group_id),
       onReceived: (bytes) => (this.receivedBytes += bytes),
     });
   }
@@ -144,7 +144,7 @@ export class Spool implements Holder {
    * @returns the staged files to discard.
    * @throws MtError DISK_FULL
    */
-  requireRoom(sizeBytes: number, sender?: Sender, groupId?: string): Staged[] {
+  requireSpace(sizeBytes: number, sender?: Sender, groupId?: string): StagedFile[] {
     const isLimited = groupId !== undefined && this.synced.isUnsynced(groupId);
     let { onDisk, inSpool, inShare } = this.#lacking(sizeBytes);
     const fits = () => onDisk <= 0 && inSpool <= 0 && (inShare <= 0 || !isLimited);
@@ -162,7 +162,7 @@ export class Spool implements Holder {
       inShare -= Math.max(size_bytes, FILE_BYTES_MIN);
       if (fits()) return idle.slice(0, at + 1);
     }
-    throw inSpool > 0 ? full() : onDisk > 0 ? diskFull() : unsyncedFull();
+    throw inSpool > 0 ? spoolFullError() : onDisk > 0 ? diskFullError() : unsyncedQuotaError();
   }
 
   /** Returns the space that the group's uploads use, and the largest file that fits without displacing anything. */
@@ -177,7 +177,7 @@ export class Spool implements Holder {
    * Refreshes the list of synced groups if this file would exceed the unsynced quota. Call it before a reservation, so
    * that a group whose sync has just begun is not refused.
    */
-  async refreshFor(groupId: string, sizeBytes: number): Promise<void> {
+  async refreshSyncedGroups(groupId: string, sizeBytes: number): Promise<void> {
     if (this.synced.isUnsynced(groupId) && this.#lacking(sizeBytes).inShare > 0) await this.synced.refresh();
   }
 
@@ -187,7 +187,7 @@ export class Spool implements Holder {
    */
   #lacking(sizeBytes: number): { onDisk: number; inSpool: number; inShare: number } {
     const disk = statfsSync(this.#directory);
-    const free = (freeBytes(disk) ?? Infinity) - reserveOf(disk.blocks * (disk.frsize || disk.bsize));
+    const free = (freeBytes(disk) ?? Infinity) - diskReserveOf(disk.blocks * (disk.frsize || disk.bsize));
     const promised = [...this.#active.values()].reduce((sum, one) => sum + one.reservedBytes - one.writtenBytes, 0);
     const spare = free - promised - this.staging.totals().unwrittenBytes;
     const { usedBytes, unsyncedBytes } = this.#usage();
@@ -215,10 +215,10 @@ export class Spool implements Holder {
    * @returns its size.
    * @throws MtError DISK_FULL, CANCELLED; as `publish`.
    */
-  async accept(incoming: Incoming): Promise<number> {
+  async accept(incoming: IncomingUpload): Promise<number> {
     const { userId, groupId, path, sizeBytes, signal, sender } = incoming;
-    await this.refreshFor(groupId, sizeBytes ?? 0);
-    this.#makeRoom(sizeBytes ?? 0, sender, groupId);
+    await this.refreshSyncedGroups(groupId, sizeBytes ?? 0);
+    this.#ensureSpace(sizeBytes ?? 0, sender, groupId);
     const id = randomBytes(12).toString('hex');
     const temporary = join(this.#directory, 'incoming', id);
     const active = { userId, groupId, reservedBytes: Math.max(sizeBytes ?? 0, FILE_BYTES_MIN), writtenBytes: 0 };
@@ -243,32 +243,32 @@ export class Spool implements Holder {
       this.markPublished(upload);
       return size;
     } catch (error) {
-      this.#earlyHashes.forget(id);
+      this.#hasher.forget(id);
       await rm(temporary, { force: true });
       if (upload && !mayBePublished) await this.destroy(upload, 'refused');
-      throw isDiskFull(error) ? diskFull() : error;
+      throw isDiskFull(error) ? diskFullError() : error;
     } finally {
       this.#active.delete(id);
     }
   }
 
   /** Writes an active upload's body to a new file, durably. @returns its manifest. */
-  async #receive(incoming: Incoming, { id, path }: { id: string; path: string }): Promise<Uint8Array<ArrayBuffer>> {
+  async #receive(incoming: IncomingUpload, { id, path }: { id: string; path: string }): Promise<Uint8Array<ArrayBuffer>> {
     const { groupId, sizeBytes, signal, sender } = incoming;
     const active = this.#active.get(id)!;
     await using file = await open(path, 'wx+', 0o600);
     let isFirst = true;
     const flushTo = async (offsetBytes: number): Promise<void> => {
       await file.sync();
-      if (sizeBytes !== null) this.#earlyHashes.onFlushed(id, { path, sizeBytes, offsetBytes, isFirst });
+      if (sizeBytes !== null) this.#hasher.onFlushed(id, { path, sizeBytes, offsetBytes, isFirst });
       isFirst = false;
     };
     await using writer = new UploadWriter({ file, io: await this.#io, offsetBytes: 0, flushTo });
     for await (const chunk of incoming.body()) {
       const lacking = active.writtenBytes + chunk.length - active.reservedBytes;
       if (lacking > 0) {
-        this.#makeRoom(Math.max(lacking, STEP_BYTES), sender, groupId);
-        active.reservedBytes += Math.max(lacking, STEP_BYTES);
+        this.#ensureSpace(Math.max(lacking, RESERVATION_STEP_BYTES), sender, groupId);
+        active.reservedBytes += Math.max(lacking, RESERVATION_STEP_BYTES);
       }
       await writer.write(chunk);
       active.writtenBytes += chunk.length;
@@ -283,21 +283,21 @@ export class Spool implements Holder {
    * call gets the trackers' first response, across restarts too. A refused file stays staged.
    * @throws MtError NO_SUCH_FILE, DISK_FULL; as `publish`.
    */
-  async publishStaged(id: string, publishing: Publishing): Promise<void> {
+  async publishStaged(id: string, publishing: PublishOptions): Promise<void> {
     const staged = this.staging.get(id)!;
     try {
       if (staged.state === 'sent') await this.#sendAgain(staged, publishing);
       if (staged.state === 'open') await this.#send(staged, publishing);
     } catch (error) {
-      throw isDiskFull(error) ? diskFull() : error;
+      throw isDiskFull(error) ? diskFullError() : error;
     }
   }
 
-  async #send(staged: Staged, publishing: Publishing): Promise<void> {
+  async #send(staged: StagedFile, publishing: PublishOptions): Promise<void> {
     const { client, publish, path = staged.path, signal } = publishing;
     const { id, user_id, group_id, size_bytes } = staged;
     const manifest = await this.#stagedManifestOf(staged, signal);
-    const { request, release, keep } = await takeRequest(client);
+    const { request, release, keep } = await allocateRequestId(client);
     let upload: Upload | undefined;
     let mayBePublished = false;
     try {
@@ -306,7 +306,7 @@ export class Spool implements Holder {
         return this.#insert({ id, user_id, group_id, path, size_bytes }, manifest);
       });
       this.#count(upload, 1);
-      await syncStore(this.#db);
+      await syncDatabase(this.#db);
       await this.#draining;
       signal.throwIfAborted();
       mayBePublished = true;
@@ -315,7 +315,7 @@ export class Spool implements Holder {
         throw error;
       });
       this.#settle(upload, 'published');
-      void syncStore(this.#db).then(release, keep);
+      void syncDatabase(this.#db).then(release, keep);
     } catch (error) {
       const isExpired = isMtError(error, 'CLIENT_EXPIRED');
       if (mayBePublished || isExpired) keep();
@@ -326,7 +326,7 @@ export class Spool implements Holder {
     }
   }
 
-  async #sendAgain(staged: Staged, { publish }: Publishing): Promise<void> {
+  async #sendAgain(staged: StagedFile, { publish }: PublishOptions): Promise<void> {
     const row = this.#statements.get(`SELECT ${COLUMNS}, manifest FROM uploads WHERE id = ?`).get(staged.id);
     const upload = row as Upload & { manifest: Buffer };
     await this.#draining;
@@ -334,7 +334,7 @@ export class Spool implements Holder {
       await publish(Uint8Array.from(upload.manifest), JSON.parse(staged.request!));
     } catch (error) {
       // The trackers have forgotten the request, as after a restore. The drain finds out whether they list the file.
-      if (isMtError(error, 'CLIENT_EXPIRED', 'PROTOCOL')) throw this.staging.lost(staged);
+      if (isMtError(error, 'CLIENT_EXPIRED', 'PROTOCOL')) throw this.staging.discardLost(staged);
       if (!mayHaveApplied(error) && !isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
         this.#settle(upload, 'open');
       throw error;
@@ -361,7 +361,7 @@ export class Spool implements Holder {
    * stranded upload instead.
    */
   async expireStaged(nowMs: number, signal: AbortSignal): Promise<void> {
-    const isAcknowledged = ({ kind, state }: Staged) => kind === 'dav' && state === 'open';
+    const isAcknowledged = ({ kind, state }: StagedFile) => kind === 'dav' && state === 'open';
     const expired = this.staging.expired(nowMs);
     for (const staged of expired.filter((one) => !isAcknowledged(one))) {
       if (staged.kind === 'dav') this.markPublished(staged);
@@ -426,7 +426,7 @@ export class Spool implements Holder {
    * Records that the trackers now list an upload under this user's spool. The write is not flushed: the drain repeats
    * it if it is lost.
    */
-  passTo({ id }: Upload, userId: string): void {
+  reassign({ id }: Upload, userId: string): void {
     withoutFsync(this.#db, () => this.#statements.get('UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
   }
 
@@ -458,8 +458,8 @@ export class Spool implements Holder {
     return this.#pool.close();
   }
 
-  #makeRoom(sizeBytes: number, sender: Sender | undefined, groupId: string): void {
-    for (const staged of this.requireRoom(sizeBytes, sender, groupId)) this.staging.discard(staged);
+  #ensureSpace(sizeBytes: number, sender: Sender | undefined, groupId: string): void {
+    for (const staged of this.requireSpace(sizeBytes, sender, groupId)) this.staging.discard(staged);
   }
 
   async #manifestOf(
@@ -469,12 +469,12 @@ export class Spool implements Holder {
     signal: AbortSignal,
   ): Promise<Uint8Array<ArrayBuffer>> {
     return Uint8Array.from(
-      encodeManifest(await this.#earlyHashes.finish(id, { handle, sizeBytes, signal, onProgress: () => {} })),
+      encodeManifest(await this.#hasher.finish(id, { handle, sizeBytes, signal, onProgress: () => {} })),
     );
   }
 
-  async #stagedManifestOf(staged: Staged, signal: AbortSignal): Promise<Uint8Array<ArrayBuffer>> {
-    if ((this.#identityOf(staged)?.sizeBytes ?? -1) < staged.offset_bytes) throw this.staging.lost(staged);
+  async #stagedManifestOf(staged: StagedFile, signal: AbortSignal): Promise<Uint8Array<ArrayBuffer>> {
+    if ((this.#identityOf(staged)?.sizeBytes ?? -1) < staged.offset_bytes) throw this.staging.discardLost(staged);
     await using file = await open(this.staging.fileOf(staged), 'r');
     return await this.#manifestOf(staged.id, file, staged.offset_bytes, signal);
   }

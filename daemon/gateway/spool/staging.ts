@@ -17,11 +17,11 @@ import { StatementCache } from '../../../codec/statement-cache.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
-import { type Sqlite, syncStore, withoutFsync } from '../../storage/database/store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/store.ts';
 import type { PieceIo } from '../../storage/disk/piece-io.ts';
 import { unlessAborted } from '../../transfers/reader/read-ahead.ts';
-import type { EarlyHashes } from './early-hashes.ts';
-import { diskFull, FILE_BYTES_MIN, STEP_BYTES } from './room.ts';
+import type { IncrementalHasher } from './early-hashes.ts';
+import { diskFullError, FILE_BYTES_MIN, RESERVATION_STEP_BYTES } from './room.ts';
 import { UploadWriter } from './upload-writer.ts';
 
 /** How long a staged file is kept after its last progress. */
@@ -37,7 +37,7 @@ export interface Sender {
   readonly owner: string;
 }
 
-export interface NewStaged extends Sender {
+export interface NewStagedFile extends Sender {
   readonly user_id: string;
   readonly group_id: string;
   readonly path: string;
@@ -47,7 +47,7 @@ export interface NewStaged extends Sender {
   readonly details: string;
 }
 
-export interface Staged extends NewStaged {
+export interface StagedFile extends NewStagedFile {
   readonly id: string;
   /** The bytes reserved. */
   readonly size_bytes: number;
@@ -66,55 +66,55 @@ interface Held {
   flush?: (() => Promise<void>) | undefined;
 }
 
-interface StagingParts {
+interface StagingDeps {
   readonly db: Sqlite;
   readonly directory: string;
-  readonly hashes: EarlyHashes;
+  readonly hashes: IncrementalHasher;
   readonly io: Promise<PieceIo>;
   /** Ensures that this many more bytes fit. @throws MtError DISK_FULL */
-  readonly makeRoom: (sizeBytes: number, file: NewStaged) => void;
+  readonly ensureSpace: (sizeBytes: number, file: NewStagedFile) => void;
   readonly onReceived: (bytes: number) => void;
 }
 
 export class Staging {
-  readonly #parts: StagingParts;
+  readonly #deps: StagingDeps;
   readonly #db: Sqlite;
   readonly #statements = new StatementCache((sql) => this.#db.prepare(sql));
   /** The files with a request in progress, by id. */
   readonly #held = new Map<string, Held>();
 
-  constructor(parts: StagingParts) {
-    this.#parts = parts;
-    this.#db = parts.db;
+  constructor(deps: StagingDeps) {
+    this.#deps = deps;
+    this.#db = deps.db;
   }
 
-  get(id: string): Staged | undefined {
+  get(id: string): StagedFile | undefined {
     return this.#select('id = ?', id)[0];
   }
 
-  withKey(owner: string, key: string): Staged | undefined {
+  withKey(owner: string, key: string): StagedFile | undefined {
     return this.#select('owner = ? AND key = ?', owner, key)[0];
   }
 
   /** Returns an owner's files that are not known to be published, the longest idle first. */
-  of(owner: string): Staged[] {
+  ownedBy(owner: string): StagedFile[] {
     return this.#select("state IN ('open', 'sent') AND owner = ? ORDER BY touched_at, rowid", owner);
   }
 
   /** Returns the open files without a request in progress, the longest idle first. */
-  idle(kind: Sender['kind'], owner: string | null = null): Staged[] {
+  idle(kind: Sender['kind'], owner: string | null = null): StagedFile[] {
     const where = "state = 'open' AND kind = ? AND owner = coalesce(?, owner) ORDER BY touched_at, rowid";
     return this.#select(where, kind, owner).filter(({ id }) => !this.#held.has(id));
   }
 
-  expired(nowMs: number): Staged[] {
+  expired(nowMs: number): StagedFile[] {
     return this.#select('touched_at <= ?', nowMs - STAGED_TTL_MS).filter(({ id }) => !this.#held.has(id));
   }
 
   /** Returns the senders that have partial uploads. */
-  senders(): (Sender & Pick<Staged, 'group_id'>)[] {
+  senders(): (Sender & Pick<StagedFile, 'group_id'>)[] {
     const sql = "SELECT DISTINCT kind, owner, group_id FROM staged WHERE state = 'open' AND kind IN ('member', 'link')";
-    return this.#statements.get(sql).all() as Staged[];
+    return this.#statements.get(sql).all() as StagedFile[];
   }
 
   /**
@@ -138,18 +138,18 @@ export class Staging {
     return this.#statements.get(sql).raw().all(FILE_BYTES_MIN) as never;
   }
 
-  fileOf({ id }: Pick<Staged, 'id'>): string {
-    return join(this.#parts.directory, id);
+  fileOf({ id }: Pick<StagedFile, 'id'>): string {
+    return join(this.#deps.directory, id);
   }
 
   /**
    * Adds a staged file and reserves its space. The row is durable after the first `append`.
    * @throws MtError DISK_FULL
    */
-  add(file: NewStaged, sizeBytes: number): Staged {
-    this.#parts.makeRoom(sizeBytes, file);
+  add(file: NewStagedFile, sizeBytes: number): StagedFile {
+    this.#deps.ensureSpace(sizeBytes, file);
     const { kind, owner, user_id, group_id, path, key, details } = file;
-    const row: Staged = {
+    const row: StagedFile = {
       id: randomBytes(12).toString('hex'),
       kind,
       owner,
@@ -171,15 +171,15 @@ export class Staging {
 
   /** Stages a whole file durably, or nothing. @param sizeBytes null: not known before the end. @throws MtError DISK_FULL; as `body`. */
   async receive(
-    file: NewStaged,
+    file: NewStagedFile,
     { sizeBytes, body, signal }: { sizeBytes: number | null; body: () => AsyncIterable<Buffer>; signal: AbortSignal },
-  ): Promise<Staged> {
+  ): Promise<StagedFile> {
     const { id } = this.add(file, sizeBytes ?? 0);
     return await this.hold(id, async () => {
       try {
         await this.append(id, body(), signal);
         this.update(id, { size_bytes: this.get(id)!.offset_bytes });
-        await syncStore(this.#db);
+        await syncDatabase(this.#db);
         return this.get(id)!;
       } catch (error) {
         this.discard({ id });
@@ -227,21 +227,21 @@ export class Staging {
     let flushedBytes = offsetBytes > 0 ? offsetBytes : null;
     try {
       // The row comes first, since a file without a row is never deleted.
-      if (flushedBytes === null) await syncStore(this.#db);
+      if (flushedBytes === null) await syncDatabase(this.#db);
       await using file = await open(this.fileOf(staged), constants.O_RDWR | constants.O_CREAT, 0o600);
       const { size } = await file.stat();
-      if (size < offsetBytes) throw this.lost(staged);
+      if (size < offsetBytes) throw this.discardLost(staged);
       if (size > offsetBytes) await file.truncate(offsetBytes);
       const flushTo = async (offset_bytes: number): Promise<void> => {
         if (offset_bytes === flushedBytes) return;
-        await Promise.all([file.sync(), flushedBytes === null && syncDirectory(this.#parts.directory)]);
+        await Promise.all([file.sync(), flushedBytes === null && syncDirectory(this.#deps.directory)]);
         if (offset_bytes > 0) this.update(id, { offset_bytes, touched_at: Date.now() });
-        if (offset_bytes > 0 && offset_bytes < sizeBytes) await syncStore(this.#db);
+        if (offset_bytes > 0 && offset_bytes < sizeBytes) await syncDatabase(this.#db);
         const flushed = { path: this.fileOf(staged), sizeBytes, offsetBytes: offset_bytes, isFirst: !flushedBytes };
         flushedBytes = offset_bytes;
-        this.#parts.hashes.onFlushed(id, flushed);
+        this.#deps.hashes.onFlushed(id, flushed);
       };
-      const writer = new UploadWriter({ file, io: await this.#parts.io, offsetBytes, flushTo });
+      const writer = new UploadWriter({ file, io: await this.#deps.io, offsetBytes, flushTo });
       held.flush = () => writer.flush();
       const chunks = body[Symbol.asyncIterator]();
       try {
@@ -250,40 +250,40 @@ export class Staging {
           if (isOver) break;
           const lacking = writer.offsetBytes + chunk.length - sizeBytes;
           if (lacking > 0) {
-            this.#parts.makeRoom(Math.max(lacking, STEP_BYTES), staged);
-            sizeBytes += Math.max(lacking, STEP_BYTES);
+            this.#deps.ensureSpace(Math.max(lacking, RESERVATION_STEP_BYTES), staged);
+            sizeBytes += Math.max(lacking, RESERVATION_STEP_BYTES);
             this.update(id, { size_bytes: sizeBytes });
           }
           await writer.write(chunk);
-          this.#parts.onReceived(chunk.length);
+          this.#deps.onReceived(chunk.length);
         }
       } finally {
         void chunks.return?.().catch(() => {});
         await writer.flush().finally(() => (held.flush = undefined));
       }
     } catch (error) {
-      throw isDiskFull(error) ? diskFull() : error;
+      throw isDiskFull(error) ? diskFullError() : error;
     }
   }
 
   /** Updates a file's row. The change is not durable before the database's next flush. */
-  update(id: string, changes: Partial<Omit<Staged, 'id'>>): void {
+  update(id: string, changes: Partial<Omit<StagedFile, 'id'>>): void {
     const assignments = Object.keys(changes).map((column) => `${column} = @${column}`);
     this.#run(`UPDATE staged SET ${assignments.join(', ')} WHERE id = @id`, { ...changes, id });
   }
 
   /** Makes the updates so far durable. */
   sync(): Promise<void> {
-    return syncStore(this.#db);
+    return syncDatabase(this.#db);
   }
 
   /**
    * Deletes a staged file that no other request holds, and frees its space at once. If it was sent to the trackers, its
    * bytes stay for the drain.
    */
-  discard({ id }: Pick<Staged, 'id'>): void {
-    this.#parts.hashes.forget(id);
-    const doomed = join(this.#parts.directory, 'incoming', id);
+  discard({ id }: Pick<StagedFile, 'id'>): void {
+    this.#deps.hashes.forget(id);
+    const doomed = join(this.#deps.directory, 'incoming', id);
     try {
       // Rename now and delete in the background, since deleting a large file takes long.
       if (this.get(id)?.state === 'open') renameSync(this.fileOf({ id }), doomed);
@@ -295,13 +295,13 @@ export class Staging {
   }
 
   /** Discards a staged file whose bytes are missing or truncated. @returns the error for its sender. */
-  lost(staged: Staged): MtError {
+  discardLost(staged: StagedFile): MtError {
     this.discard(staged);
     return new MtError('NO_SUCH_FILE', 'The server no longer has this upload', 'Send the file again.');
   }
 
-  #select(where: string, ...values: unknown[]): Staged[] {
-    return this.#statements.get(`SELECT * FROM staged WHERE ${where}`).all(...values) as Staged[];
+  #select(where: string, ...values: unknown[]): StagedFile[] {
+    return this.#statements.get(`SELECT * FROM staged WHERE ${where}`).all(...values) as StagedFile[];
   }
 
   #run(sql: string, values: object): void {

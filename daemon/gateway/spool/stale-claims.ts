@@ -10,7 +10,7 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import type { Spool } from './spool.ts';
 
 /** The trackers' error codes once a spool was retired, or its user has left the group. */
-export const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
+export const SPOOL_REFUSAL_CODES = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
 
 export class StaleClaims {
   readonly #spool: Spool;
@@ -40,7 +40,7 @@ export class StaleClaims {
         const release = hashes.filter((hash) => spool.withContent(group_id, hexOf(hash)).length === 0);
         if (release.length === 0) return;
         const changes = { release, evict: [], hold: [], proof: { asked_at: 0, confirmers: [] } };
-        await client.command('release_spooled', { user_id, group_id, ...changes }).catch(nullOn(...REFUSALS));
+        await client.command('release_spooled', { user_id, group_id, ...changes }).catch(nullOn(...SPOOL_REFUSAL_CODES));
       });
     }
     this.#checked.set(user_id, key);

@@ -5,7 +5,7 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { RequestIds } from '../../network/trackers/request-ids.ts';
 
-export interface TakenRequest {
+export interface AllocatedRequest {
   readonly request: RequestId;
   /** Lets the trackers forget the request. Call it once the outcome is stored durably. */
   release(): void;
@@ -21,12 +21,12 @@ const current = new WeakMap<Registrar, Promise<RequestIds>>();
  * Allocates a request id, registering a client if needed.
  * @throws MtError NO_QUORUM, TRACKER_UNREACHABLE, OVERLOADED
  */
-export async function takeRequest(client: Registrar): Promise<TakenRequest> {
-  const asked = current.get(client) ?? client.registerClient({}).then((id) => new RequestIds(id));
-  const keep = (): void => void (current.get(client) === asked && current.delete(client));
-  current.set(client, asked);
-  asked.catch(keep);
-  const ids = await asked;
+export async function allocateRequestId(client: Registrar): Promise<AllocatedRequest> {
+  const registering = current.get(client) ?? client.registerClient({}).then((id) => new RequestIds(id));
+  const keep = (): void => void (current.get(client) === registering && current.delete(client));
+  current.set(client, registering);
+  registering.catch(keep);
+  const ids = await registering;
   const seq = ids.take();
   return { request: ids.requestId(seq), release: () => ids.release(seq), keep };
 }

@@ -23,11 +23,11 @@ const strandedSchema = v.object({
   /** Unix ms. */
   stored_at: countSchema,
 });
-export type Stranded = v.InferOutput<typeof strandedSchema>;
+export type StrandedUpload = v.InferOutput<typeof strandedSchema>;
 
 export function recordStranded(dataDir: string, uploads: readonly Upload[]): void {
   const rows = uploads.map(
-    ({ id, user_id, group_id, path, size_bytes: size, stored_at }): Stranded => ({
+    ({ id, user_id, group_id, path, size_bytes: size, stored_at }): StrandedUpload => ({
       id,
       user_id,
       group_id,
@@ -40,7 +40,7 @@ export function recordStranded(dataDir: string, uploads: readonly Upload[]): voi
 }
 
 /** Lists the stranded uploads, oldest first. @throws MtError PATH_NOT_FOUND, PERMISSION */
-export function listStranded(dataDir: string): Stranded[] {
+export function listStranded(dataDir: string): StrandedUpload[] {
   const file = gatewayFiles(dataDir).stranded;
   try {
     const rows = v.parse(v.array(strandedSchema), JSON.parse(readFileSync(file, 'utf8')));
@@ -60,7 +60,7 @@ export function listStranded(dataDir: string): Stranded[] {
  * id.
  * @returns the copy's path.
  */
-export async function copyStranded(dataDir: string, upload: Stranded, directory: string): Promise<string> {
+export async function copyStranded(dataDir: string, upload: StrandedUpload, directory: string): Promise<string> {
   const source = fileOf(dataDir, upload);
   const wanted = resolve(directory, upload.group_id, upload.path);
   const { dir, name, ext } = parse(wanted);
@@ -89,13 +89,13 @@ export async function copyStranded(dataDir: string, upload: Stranded, directory:
 }
 
 /** Deletes an upload's file. The gateway frees the quota when it finds the file missing. */
-export async function discardStranded(dataDir: string, upload: Stranded): Promise<void> {
+export async function discardStranded(dataDir: string, upload: StrandedUpload): Promise<void> {
   await rm(fileOf(dataDir, upload), { force: true }).catch((cause: unknown) => {
     throw fileError(cause, `The upload ${upload.id} cannot be deleted`);
   });
 }
 
-function fileOf(dataDir: string, { id }: Stranded): string {
+function fileOf(dataDir: string, { id }: StrandedUpload): string {
   return join(gatewayFiles(dataDir).spool, id);
 }
 

@@ -17,10 +17,10 @@ export class SyncedGroups {
   }
 
   /** Updates the list from each heartbeat. Until the first response, every group is limited. */
-  async follow(presence: Pick<Presence, 'nextAnswer'>): Promise<never> {
+  async follow(presence: Pick<Presence, 'nextResponse'>): Promise<never> {
     this.#ids = new Set();
     for (;;) {
-      this.#next = presence.nextAnswer().then(({ synced_groups }) => {
+      this.#next = presence.nextResponse().then(({ synced_groups }) => {
         this.#ids = synced_groups?.length ? new Set(synced_groups) : null;
       });
       await this.#next;

@@ -5,7 +5,7 @@ import type { PieceIo } from '../../storage/disk/piece-io.ts';
 /** A flush begins after this many new bytes, once the previous flush has ended. So a crash loses at most twice as many. */
 export const FLUSH_BYTES = 16 * 1024 * 1024;
 
-interface WriterParts {
+interface WriterDeps {
   readonly file: FileHandle;
   readonly io: PieceIo;
   /** Where the writing begins. */
@@ -17,14 +17,14 @@ interface WriterParts {
 export class UploadWriter {
   /** The end of what is written. */
   offsetBytes: number;
-  readonly #parts: WriterParts;
+  readonly #deps: WriterDeps;
   #flushing: Promise<void> = Promise.resolve();
   #flushAtBytes: number;
 
-  constructor(parts: WriterParts) {
-    this.#parts = parts;
-    this.offsetBytes = parts.offsetBytes;
-    this.#flushAtBytes = parts.offsetBytes + FLUSH_BYTES;
+  constructor(deps: WriterDeps) {
+    this.#deps = deps;
+    this.offsetBytes = deps.offsetBytes;
+    this.#flushAtBytes = deps.offsetBytes + FLUSH_BYTES;
   }
 
   /**
@@ -32,7 +32,7 @@ export class UploadWriter {
    * @throws NodeJS.ErrnoException, also that of an earlier flush.
    */
   async write(chunk: Buffer): Promise<void> {
-    const { file, io } = this.#parts;
+    const { file, io } = this.#deps;
     for (let done = 0; done < chunk.length; )
       done += await io.write(file.fd, chunk.subarray(done), this.offsetBytes + done);
     this.offsetBytes += chunk.length;
@@ -47,7 +47,7 @@ export class UploadWriter {
    * dropped the bytes.
    */
   flush(): Promise<void> {
-    this.#flushing = this.#flushing.then(() => this.#parts.flushTo(this.offsetBytes));
+    this.#flushing = this.#flushing.then(() => this.#deps.flushTo(this.offsetBytes));
     return this.#flushing;
   }
 

@@ -53,7 +53,7 @@ export class BufferPool {
   }
 
   /** Returns a buffer to the pool, and wakes one waiter. @param userId the user for whom it was taken. */
-  give(buffer: Buffer, userId: string): void {
+  release(buffer: Buffer, userId: string): void {
     const left = this.#held.get(userId)! - 1;
     if (left > 0) this.#held.set(userId, left);
     else this.#held.delete(userId);

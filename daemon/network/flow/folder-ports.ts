@@ -7,7 +7,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import type { ServableShare } from '../../storage/database/share-store.ts';
-import type { Claim } from '../../storage/local-content/holder.ts';
+import type { CopyClaim } from '../../storage/local-content/holder.ts';
 
 /** One version of a group's file. */
 export interface WantedContent {
@@ -81,10 +81,10 @@ export interface ProofTransfers {
    * Requests that another daemon confirm its copies. Never fails: an unreachable daemon confirms nothing.
    * @returns `older` for a daemon of an older release.
    */
-  askForProof(
+  requestProof(
     groupId: string,
     holder: RemoteHolder,
-    copies: readonly Claim[],
+    copies: readonly CopyClaim[],
     signal: AbortSignal,
   ): Promise<readonly boolean[] | 'older'>;
 }

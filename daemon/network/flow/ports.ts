@@ -12,11 +12,11 @@ import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { BanReason } from '../../pieces/types.ts';
 import type { ServableShare } from '../../storage/database/share-store.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
-import type { Copies } from '../../storage/local-content/copies.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
 
 export type DownloadRequest = Params<ControlApi, 'download_file'>;
-export type DownloadAnswer = Result<ControlApi, 'download_file'>;
+export type DownloadResult = Result<ControlApi, 'download_file'>;
 export type LocatedFile = Result<TrackerApi, 'locate_file'>;
 export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
 
@@ -40,7 +40,7 @@ export interface Downloads {
    * @throws MtError of many kinds (codec/errors.ts). After NO_SEEDERS and DISK_FULL the download continues in the
    * daemon.
    */
-  download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer>;
+  download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult>;
   /** Lists every download that this daemon remembers, oldest first. */
   list(): DownloadRow[];
   /** Returns which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */
@@ -89,7 +89,7 @@ export interface DataPlaneEvents {
   onFileRemoved(file: FileRef): void;
   onGroupLeft(groupId: string): void;
   /** Called when a peer that cannot reach this daemon requests connection reversal. */
-  onCalled(call: PeerCall): void;
+  onReversalRequest(call: PeerCall): void;
 }
 
 /** A request to fetch the corrupt pieces of a share from other peers. */
@@ -123,7 +123,7 @@ export interface VersionRef extends FileRef {
 }
 
 /** How a downloaded version relates to the file's other versions. */
-export interface VersionStanding {
+export interface VersionStatus {
   /** The version was requested by number while a newer one existed. */
   readonly isEarlier: boolean;
   /** The file had been removed, and its owner or publisher fetched a remaining version. */
@@ -214,9 +214,9 @@ export interface SharePort {
    * can be restored from this copy.
    * @returns null, or a warning if the trackers do not know of it yet.
    */
-  addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null>;
+  addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null>;
   /** Notifies the trackers, through the outbox, that a download of this content was cancelled. */
-  giveUp(file: FileRef, manifestHash: Uint8Array): void;
+  reportCancelled(file: FileRef, manifestHash: Uint8Array): void;
 }
 
 /** This daemon's current identity and trusted keys. */
@@ -237,7 +237,7 @@ export interface IdentityPort {
 /** What serving and fetching need. */
 export interface PeerPorts {
   readonly trackers: TrackerPort;
-  readonly copies: Copies;
+  readonly copies: LocalCopies;
   readonly identity: IdentityPort;
 }
 

@@ -11,14 +11,14 @@ import {
   peerPayloadMax,
   welcomeSchema,
 } from '../../../codec/peer/peer-messages.ts';
-import { explainSilence } from '../../../codec/service/large-packets.ts';
+import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { LinkReader } from './connection/link-reader.ts';
-import { PeerLink } from './connection/peer-link.ts';
+import { SocketReader } from './connection/link-reader.ts';
+import { PeerConnection } from './connection/peer-link.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
-import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
+import { HIGH_LATENCY_MS, ParallelStreams } from './parallel-streams.ts';
 
 /**
  * The timeout for TCP and TLS, and again for the welcome. A connection reversal has its own, which starts when it
@@ -69,10 +69,10 @@ export interface DialOptions {
  */
 export function dial(
   options: DialOptions,
-  onLink: (link: PeerLink) => void,
+  onConnected: (connection: PeerConnection) => void,
   onFailed: (error: MtError) => void,
 ): () => void {
-  const attempt = new Dial(options, onLink, onFailed);
+  const attempt = new Dial(options, onConnected, onFailed);
   return () => attempt.fail(new MtError('CANCELLED', 'The dial was given up'));
 }
 
@@ -80,14 +80,14 @@ export function dial(
 interface Attempt {
   readonly address: Address;
   readonly socket: TLSSocket;
-  readonly linkReader: LinkReader;
+  readonly socketReader: SocketReader;
   readonly isRelayed: boolean;
   streams: ParallelStreams | null;
 }
 
 class Dial {
   readonly #options: DialOptions;
-  readonly #onLink: (link: PeerLink) => void;
+  readonly #onConnected: (connection: PeerConnection) => void;
   readonly #onFailed: (error: MtError) => void;
   #timer: NodeJS.Timeout;
   /** Addresses that were not tried yet. */
@@ -103,13 +103,13 @@ class Dial {
   #chosen: Attempt | null = null;
   /** An address that accepted the connection and closed it without a byte. */
   #silent: Address | undefined;
-  #link: PeerLink | null = null;
+  #connection: PeerConnection | null = null;
   #isOver = false;
   #helloSentAtMs = 0;
 
-  constructor(options: DialOptions, onLink: (link: PeerLink) => void, onFailed: (error: MtError) => void) {
+  constructor(options: DialOptions, onConnected: (connection: PeerConnection) => void, onFailed: (error: MtError) => void) {
     this.#options = options;
-    this.#onLink = onLink;
+    this.#onConnected = onConnected;
     this.#onFailed = onFailed;
     this.#timer = this.#failIn(DIAL_MS_MAX);
     this.#left = addressesOf(options.peer);
@@ -120,7 +120,7 @@ class Dial {
   }
 
   fail(error: MtError): void {
-    if (this.#link) return this.#link.fail(error);
+    if (this.#connection) return this.#connection.fail(error);
     if (this.#isOver) return;
     this.#isOver = true;
     this.#endTries(null);
@@ -134,7 +134,7 @@ class Dial {
   #giveUp(error: MtError): void {
     const silent = [...this.#attempts].find(({ socket }) => !socket.connecting)?.address ?? this.#silent;
     if (this.#chosen || !silent) return this.fail(error);
-    void explainSilence(silent, error).then((why) => {
+    void diagnoseStalledHandshake(silent, error).then((why) => {
       if (!this.#chosen) this.fail(why); // unless an address responded meanwhile
     });
   }
@@ -177,7 +177,7 @@ class Dial {
     this.#cancelReversal = dialler.reversalRequester.call(
       { groupId, fileName, ...(version !== undefined && { version }), ...(isByContent && { manifestHash }) },
       { fingerprint: peer.fingerprint, ticket, mayRelay },
-      (socket, isRelayed) => this.#onCalled(socket, isRelayed),
+      (socket, isRelayed) => this.#onReversalRequest(socket, isRelayed),
       (error) => {
         this.#cancelReversal = null;
         // The direct attempts began before the call, and have had more than their time.
@@ -189,18 +189,18 @@ class Dial {
     );
   }
 
-  #onCalled(socket: TLSSocket, isRelayed: boolean): void {
+  #onReversalRequest(socket: TLSSocket, isRelayed: boolean): void {
     if (this.#isOver || this.#chosen) return void socket.destroy();
-    const linkReader = this.#makeLinkReader();
-    const attempt: Attempt = { address: this.#options.peer.address, socket, linkReader, isRelayed, streams: null };
+    const socketReader = this.#makeSocketReader();
+    const attempt: Attempt = { address: this.#options.peer.address, socket, socketReader, isRelayed, streams: null };
     this.#attempts.add(attempt);
-    linkReader.readFrom(socket);
+    socketReader.readFrom(socket);
     this.#watchEnd(attempt);
     this.#choose(attempt);
   }
 
-  #makeLinkReader(): LinkReader {
-    return new LinkReader({
+  #makeSocketReader(): SocketReader {
+    return new SocketReader({
       payloadMax: (type) => peerPayloadMax(type, 'acceptor', false),
       onFrame: (type, payload) => this.#onWelcome(type, payload),
       onBroken: (error) => this.fail(error),
@@ -208,9 +208,9 @@ class Dial {
   }
 
   #connect(address: Address): Attempt {
-    const linkReader = this.#makeLinkReader();
-    const socket = linkReader.connect(address, this.#options.dialler.context);
-    const attempt: Attempt = { address, socket, linkReader, isRelayed: false, streams: null };
+    const socketReader = this.#makeSocketReader();
+    const socket = socketReader.connect(address, this.#options.dialler.context);
+    const attempt: Attempt = { address, socket, socketReader, isRelayed: false, streams: null };
     if (this.#options.isBulk) this.#addStreamsIfFar(attempt);
     socket.on('secureConnect', () => this.#onSecure(attempt));
     this.#watchEnd(attempt);
@@ -228,7 +228,7 @@ class Dial {
       if (!socket.destroyed) attempt.streams = new ParallelStreams(address, dialler.context, peer.fingerprint);
     };
     const isLikely = peer.reach?.open !== false && formatAddress(address) === formatAddress(peer.address);
-    const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), FAR_MS);
+    const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), HIGH_LATENCY_MS);
     socket.once('connect', () => clearTimeout(timer));
     socket.once('close', () => attempt.streams?.close());
   }
@@ -278,21 +278,21 @@ class Dial {
   #choose(attempt: Attempt): void {
     const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
     this.#chosen = attempt;
-    attempt.linkReader.isHeard = true;
+    attempt.socketReader.expectsData = true;
     this.#endTries(attempt);
     this.#timer = this.#failIn(DIAL_MS_MAX);
     this.#helloSentAtMs = performance.now();
     const wanted = { group_id: groupId, file_name: fileName, manifest_hash: manifestHash, ticket };
     // Daemons of release 0.1.0 report no `reach`.
     const { streams } = attempt;
-    const told = peer.reach && {
+    const features = peer.reach && {
       ...(have && { have: have() }),
       ...(streams && { link: streams.number }),
       ...(takesRuns && { runs: true }),
       ...(isForGroup && { small_files: true }),
       ...(isForRanges && { ranges: true }),
     };
-    attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...told }));
+    attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...features }));
     streams?.announce();
   }
 
@@ -303,21 +303,21 @@ class Dial {
     agreeOnVersion(OWN_VERSIONS, versions);
     clearTimeout(this.#timer);
     const { peer, takesRuns = false } = this.#options;
-    this.#link = new PeerLink({
+    this.#connection = new PeerConnection({
       role: 'download',
       socket: this.#chosen!.socket,
       fingerprint: peer.fingerprint,
       userId: peer.user_id,
       rttMs: performance.now() - this.#helloSentAtMs,
-      input: this.#chosen!.linkReader,
+      input: this.#chosen!.socketReader,
       isRelayed: this.#chosen!.isRelayed,
       takesRuns,
       welcome,
     });
-    const { linkReader, streams } = this.#chosen!;
-    linkReader.link = this.#link;
-    if (number !== undefined && number === streams?.number) streams.open(this.#link);
+    const { socketReader, streams } = this.#chosen!;
+    socketReader.connection = this.#connection;
+    if (number !== undefined && number === streams?.number) streams.open(this.#connection);
     else streams?.close();
-    this.#onLink(this.#link);
+    this.#onConnected(this.#connection);
   }
 }

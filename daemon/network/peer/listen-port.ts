@@ -6,7 +6,7 @@ import { PORT_DEFAULT } from '../../base/system/listen-defaults.ts';
 import type { PeerListener } from './listener.ts';
 
 /** Persists the fallback port that was chosen because PORT_DEFAULT was in use. */
-export interface KeptPort {
+export interface PersistedPort {
   get(): number | null;
   set(port: number): void;
 }
@@ -14,14 +14,14 @@ export interface KeptPort {
 export class ListenPort {
   readonly #listener: Pick<PeerListener, 'listen'>;
   readonly #listen: Address | null;
-  readonly #kept: KeptPort;
+  readonly #kept: PersistedPort;
   #address: Address | null = null;
 
   /**
    * @param listen the configured address; port 0 is any free one. With null, it listens on every address, at
    * PORT_DEFAULT or a persisted fallback port.
    */
-  constructor(listener: Pick<PeerListener, 'listen'>, listen: Address | null, kept: KeptPort) {
+  constructor(listener: Pick<PeerListener, 'listen'>, listen: Address | null, kept: PersistedPort) {
     this.#listener = listener;
     this.#listen = listen;
     this.#kept = kept;

@@ -1,4 +1,4 @@
-// Accepts peer connections: TLS handshake, hello, then admission by the `Gate`. Until admitted, a connection has tight
+// Accepts peer connections: TLS handshake, hello, then admission by the `AdmissionGate`. Until admitted, a connection has tight
 // memory and time limits and learns nothing about any file.
 
 import { randomUUID } from 'node:crypto';
@@ -29,37 +29,37 @@ import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../base/system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { PeerLink } from './connection/peer-link.ts';
+import { PeerConnection } from './connection/peer-link.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 
 /** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;
 
 /** The maximum number of sockets per connection: the first and its parallel streams. */
-const CONNECTIONS_MAX = 5;
+const SOCKETS_MAX = 5;
 
-export interface Admitted {
+export interface AdmittedPeer {
   readonly ticket: Ticket;
-  readonly isLone: boolean;
+  readonly isOnlyReceiver: boolean;
   /** The file's attributes, if it is complete. */
   readonly attributes: FileAttributes | null;
-  readonly enter: (link: PeerLink) => void;
+  readonly enter: (link: PeerConnection) => void;
 }
 
 /** Admission control for incoming connections. */
-export interface Gate {
+export interface AdmissionGate {
   /**
    * Checks the hello of the peer with this fingerprint.
    * @returns the ticket, whether this is the file's only receiver, and a handler for the open connection.
    * @throws MtError FORBIDDEN or NO_SUCH_SHARE, which is sent to the peer.
    */
-  admit(hello: WantHello, fingerprint: string): Promise<Admitted>;
+  admit(hello: WantHello, fingerprint: string): Promise<AdmittedPeer>;
 }
 
 export class PeerListener {
   readonly #server: Server;
   readonly #tlsOptions: TlsOptions;
-  readonly #gate: Gate;
+  readonly #gate: AdmissionGate;
   readonly #calls: Pick<ReversalRequester, 'take'>;
   readonly #sockets = new Set<Socket>();
   readonly #admission: Admission;
@@ -67,12 +67,12 @@ export class PeerListener {
    * The connections that parallel streams may join, by the dialler's key and connection number. Each promise resolves
    * once its connection is open, or to null if it accepts no streams.
    */
-  readonly #links = new Map<string, Promise<PeerLink | null>>();
+  readonly #connections = new Map<string, Promise<PeerConnection | null>>();
 
   /** @param calls pending connection reversals. On their sockets, this side sends the hello. */
   constructor(
     tlsOptions: TlsOptions,
-    gate: Gate,
+    gate: AdmissionGate,
     calls: Pick<ReversalRequester, 'take'>,
     limits: AdmissionLimits = PEER_CONNECTIONS_DEFAULT,
   ) {
@@ -147,12 +147,12 @@ export class PeerListener {
   }
 
   /** Lets parallel streams arrive before the connection is open. @returns a function that gives them the result. */
-  #expect(name: string, socket: TLSSocket): (link: PeerLink | null) => void {
-    const { promise, resolve } = Promise.withResolvers<PeerLink | null>();
-    this.#links.set(name, promise);
+  #expect(name: string, socket: TLSSocket): (link: PeerConnection | null) => void {
+    const { promise, resolve } = Promise.withResolvers<PeerConnection | null>();
+    this.#connections.set(name, promise);
     socket.once('close', () => {
       resolve(null);
-      if (this.#links.get(name) === promise) this.#links.delete(name);
+      if (this.#connections.get(name) === promise) this.#connections.delete(name);
     });
     return resolve;
   }
@@ -162,11 +162,11 @@ export class PeerListener {
    * @returns whether it was accepted.
    */
   async #join(name: string, socket: TLSSocket): Promise<boolean> {
-    const link = await this.#links.get(name);
-    if (!link?.isOpen || socket.destroyed || link.connectionCount >= CONNECTIONS_MAX) return false;
-    if (!this.#admission.welcome(nameOf(socket))) return false;
+    const link = await this.#connections.get(name);
+    if (!link?.isOpen || socket.destroyed || link.socketCount >= SOCKETS_MAX) return false;
+    if (!this.#admission.markAuthenticated(nameOf(socket))) return false;
     socket.once('close', () => link.fail(new MtError('CLOSED', 'The peer ended a connection of the link')));
-    link.join(socket, null);
+    link.addStream(socket, null);
     return true;
   }
 
@@ -177,24 +177,24 @@ export class PeerListener {
       return;
     }
     const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX);
-    let link: PeerLink | null = null;
+    let link: PeerConnection | null = null;
     let helloSeen = false;
     const fail = (error: unknown): void => {
       clearTimeout(timer);
       if (link) return link.fail(error);
-      const told = toMtError(error);
-      if (!socket.destroyed) socket.end(encodePeerFrame('refused', told.toWire(PROTOCOL_VERSION_MIN)));
+      const refusal = toMtError(error);
+      if (!socket.destroyed) socket.end(encodePeerFrame('refused', refusal.toWire(PROTOCOL_VERSION_MIN)));
       setTimeout(() => socket.destroy(), REFUSAL_LINGER_MS).unref();
       if (!isMtError(error)) throw error;
     };
     const admit = async (hello: WantHello): Promise<void> => {
       const version = agreeOnVersion(OWN_VERSIONS, hello.versions);
       const onOpen = hello.link === undefined ? null : this.#expect(`${fingerprint} ${hello.link}`, socket);
-      const { ticket, isLone, attributes, enter } = await this.#gate.admit(hello, fingerprint);
+      const { ticket, isOnlyReceiver, attributes, enter } = await this.#gate.admit(hello, fingerprint);
       clearTimeout(timer);
-      if (socket.destroyed || !this.#admission.welcome(nameOf(socket))) return;
+      if (socket.destroyed || !this.#admission.markAuthenticated(nameOf(socket))) return;
       // With several receivers, one socket each is enough.
-      const mayJoin = isLone && onOpen !== null;
+      const mayJoin = isOnlyReceiver && onOpen !== null;
       const features = {
         describes: true,
         ...(hello.small_files && { batches: true, confirms: true }),
@@ -206,7 +206,7 @@ export class PeerListener {
       // Release 0.1.0 speaks version 1 and rejects unknown fields.
       socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...(version > PROTOCOL_VERSION_MIN && features) }));
       const peer = { fingerprint, userId: ticket.user_id, takesRuns: hello.runs ?? false };
-      link = new PeerLink({
+      link = new PeerConnection({
         role: 'upload',
         socket,
         ...peer,
@@ -220,9 +220,9 @@ export class PeerListener {
       enter(link);
     };
     /** A reversed connection: it is handed to the caller, which sends the hello. */
-    const onCalled = ({ call, relayed }: { call: string; relayed: boolean }): void => {
+    const onReversalRequest = ({ call, relayed }: { call: string; relayed: boolean }): void => {
       const take = this.#calls.take(call, fingerprint);
-      if (!take || !this.#admission.welcome(nameOf(socket))) return void socket.destroy();
+      if (!take || !this.#admission.markAuthenticated(nameOf(socket))) return void socket.destroy();
       clearTimeout(timer);
       socket.off('data', onData);
       take(socket, relayed);
@@ -241,14 +241,14 @@ export class PeerListener {
       (type, payload) => {
         if (link) return link.onFrame(type, payload);
         helloSeen = true;
-        if (type === 'called') return onCalled(decodeCalled(payload));
+        if (type === 'called') return onReversalRequest(decodeCalled(payload));
         if (type === 'join') return onJoin(decodeJoin(payload));
         // A copy, since the gate reads it later.
         admit(decodePeerHello(Buffer.from(payload), wantHelloSchema)).catch(fail);
       },
     );
     const onData = (chunk: Buffer): void => {
-      link?.heard();
+      link?.recordActivity();
       try {
         parser.push(chunk);
       } catch (error) {

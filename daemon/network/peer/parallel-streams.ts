@@ -5,17 +5,17 @@ import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Address } from '../../../codec/ids.ts';
 import { encodeJoin } from '../../../codec/peer/peer-messages.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { LinkReader } from './connection/link-reader.ts';
-import type { PeerLink } from './connection/peer-link.ts';
+import { SocketReader } from './connection/link-reader.ts';
+import type { PeerConnection } from './connection/peer-link.ts';
 
 /** The round trip from which parallel streams are used. Below it, one socket is as fast. */
-export const FAR_MS = 80;
+export const HIGH_LATENCY_MS = 80;
 /** The number of streams besides the first socket. Measured: four reach full speed sooner than two. */
 const EXTRA_STREAMS = 4;
 
 interface Stream {
   readonly socket: TLSSocket;
-  readonly linkReader: LinkReader;
+  readonly socketReader: SocketReader;
 }
 
 /**
@@ -30,7 +30,7 @@ export class ParallelStreams {
   /** The streams that have completed the TLS handshake. */
   readonly #ready: Stream[] = [];
   #isAnnounced = false;
-  #link: PeerLink | null = null;
+  #connection: PeerConnection | null = null;
 
   /** @param fingerprint of the peer's key. A stream that presents another key is dropped. */
   constructor(address: Address, context: SecureContext, fingerprint: string) {
@@ -45,9 +45,9 @@ export class ParallelStreams {
   }
 
   /** Starts reading, once the peer has accepted the connection. */
-  open(link: PeerLink): void {
-    this.#link = link;
-    for (const stream of this.#ready) this.#read(stream, link);
+  open(connection: PeerConnection): void {
+    this.#connection = connection;
+    for (const stream of this.#ready) this.#read(stream, connection);
   }
 
   close(): void {
@@ -55,18 +55,18 @@ export class ParallelStreams {
   }
 
   #open(address: Address, context: SecureContext): void {
-    const linkReader = new LinkReader({
+    const socketReader = new SocketReader({
       payloadMax: () => undefined,
       onFrame: () => {},
-      onBroken: (error) => linkReader.link?.fail(error),
+      onBroken: (error) => socketReader.connection?.fail(error),
     });
-    const socket = linkReader.connect(address, context);
+    const socket = socketReader.connect(address, context);
     this.#sockets.push(socket);
     // The peer knows what this stream was carrying, and closes the connection if needed.
     socket.on('error', () => {});
     socket.on('secureConnect', () => {
       if (fingerprintOfPeer(socket) !== this.#fingerprint) return void socket.destroy();
-      const stream = { socket, linkReader };
+      const stream = { socket, socketReader };
       this.#ready.push(stream);
       if (this.#isAnnounced) this.#join(stream);
     });
@@ -74,14 +74,14 @@ export class ParallelStreams {
 
   #join(stream: Stream): void {
     stream.socket.write(encodeJoin({ link: this.number }));
-    if (this.#link) this.#read(stream, this.#link);
+    if (this.#connection) this.#read(stream, this.#connection);
     else stream.socket.pause(); // content may overtake the welcome
   }
 
-  #read({ socket, linkReader }: Stream, link: PeerLink): void {
-    linkReader.isHeard = true;
-    linkReader.link = link;
-    link.join(socket, linkReader);
+  #read({ socket, socketReader }: Stream, connection: PeerConnection): void {
+    socketReader.expectsData = true;
+    socketReader.connection = connection;
+    connection.addStream(socket, socketReader);
     socket.resume();
   }
 }

@@ -2,7 +2,7 @@
 import { isMtError, type MtError, noQuorum } from '../../../codec/errors.ts';
 import { noTracker, outcomeUnknown } from './errors.ts';
 
-export interface Attempts {
+export interface RetryState {
   readonly method: string;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
@@ -17,7 +17,7 @@ export interface Attempts {
  * Returns the error for a call that has reached its deadline.
  * @param connectionError why no tracker is connected, or null.
  */
-export function verdictOf(attempts: Attempts, connectionError: MtError | null): MtError {
+export function deadlineErrorOf(attempts: RetryState, connectionError: MtError | null): MtError {
   if (attempts.uncertain) return outcomeUnknown(attempts.method);
   if (attempts.lastError) return noQuorum();
   if (connectionError && !isMtError(connectionError, 'CLOSED')) return connectionError;

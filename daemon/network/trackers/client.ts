@@ -12,15 +12,15 @@ import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
-import type { Every } from '../../../codec/wire/keep-alive.ts';
+import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
-import { type Attempts, verdictOf } from './attempts.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import { type RetryState, deadlineErrorOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import { connectBeside, explained, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';
+import { openStreamToTracker, explainUnsupportedMethod, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
-import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutDetails, withShape } from './listing.ts';
+import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutNewerParams, adaptParamsToVersion } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import type { Route } from './routes.ts';
 import { withLocalSuggestion } from './suggestions.ts';
@@ -62,11 +62,11 @@ export interface CommandSettings extends CallSettings {
 export interface TrackerClientOptions {
   readonly identity: TlsIdentity;
   readonly trust: ClusterTrust;
-  readonly settings: SettingsStore;
+  readonly settings: SettingsTable;
   /** From the tracker info file: where the cluster started. */
   readonly addresses: readonly Address[];
   /** The keepalive's timer. */
-  readonly every?: Every;
+  readonly every?: IntervalScheduler;
   /** Called when a tracker connects, and with null when the connection is lost. */
   readonly onConnection?: (connection: TrackerConnection | null) => void;
 }
@@ -157,9 +157,9 @@ export class TrackerClient {
   /** Opens a stream to the port of the tracker with this number, before TLS. */
   async connectTo(tracker: number, signal: AbortSignal): Promise<Duplex> {
     const { current } = this.#connector;
-    if (current?.hello.number === tracker) return connectBeside(current, signal);
+    if (current?.hello.number === tracker) return openStreamToTracker(current, signal);
     const addresses = this.members().flatMap(({ number, address }) => (number === tracker ? [address] : []));
-    return connectBeside(await probeTracker(addresses, { identity: this.identity, trust: this.trust, signal }), signal);
+    return openStreamToTracker(await probeTracker(addresses, { identity: this.identity, trust: this.trust, signal }), signal);
   }
 
   /** Moves on to another tracker, if one is known. */
@@ -192,7 +192,7 @@ export class TrackerClient {
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
         requireKnownFields(connection, full);
-        const shaped = withoutDetails(method, full, connection.rpc.version);
+        const shaped = withoutNewerParams(method, full, connection.rpc.version);
         return connection.rpc.call(method, shaped, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
       });
     } catch (error) {
@@ -234,7 +234,7 @@ export class TrackerClient {
       return connection && { answer: await connection.rpc.call(method, full, settings), local: connection.local };
     } catch (error) {
       if (isRetryable(error)) return null;
-      throw explained(error, connection!, method);
+      throw explainUnsupportedMethod(error, connection!, method);
     }
   }
 
@@ -352,21 +352,21 @@ export class TrackerClient {
     return session;
   }
 
-  #begin(method: string, { timeoutMs = COMMAND_MS_DEFAULT, signal, isUrgent = true }: CallSettings): Attempts {
+  #begin(method: string, { timeoutMs = COMMAND_MS_DEFAULT, signal, isUrgent = true }: CallSettings): RetryState {
     const signals = [this.#closing.signal, ...(signal ? [signal] : [])];
     const deadlineMs = performance.now() + timeoutMs;
     return { method, signal: AbortSignal.any(signals), deadlineMs, isUrgent, uncertain: false, lastError: null };
   }
 
-  async #takeId(attempts: Attempts): Promise<{ ids: RequestIds; seq: number }> {
+  async #takeId(attempts: RetryState): Promise<{ ids: RequestIds; seq: number }> {
     const others = this.#requests;
-    const asked = others ?? this.#read('register_client', {}, attempts).then((made) => new RequestIds(made.client_id));
-    this.#requests = asked;
+    const registering = others ?? this.#read('register_client', {}, attempts).then((made) => new RequestIds(made.client_id));
+    this.#requests = registering;
     try {
-      const ids = await asked;
+      const ids = await registering;
       return { ids, seq: ids.take() };
     } catch (error) {
-      if (this.#requests === asked) this.#requests = null;
+      if (this.#requests === registering) this.#requests = null;
       // The timeout was another caller's.
       if (others && !attempts.signal.aborted && performance.now() < attempts.deadlineMs) return this.#takeId(attempts);
       throw error;
@@ -377,10 +377,10 @@ export class TrackerClient {
   #read<M extends ReadMethod | ListMethod | 'register_client'>(
     method: M,
     full: Params<TrackerApi, M>,
-    attempts: Attempts,
+    attempts: RetryState,
   ): Promise<Result<TrackerApi, M>> {
     return this.#repeat(attempts, async (connection, timeoutMs) => {
-      const shaped = withShape(method, full, connection.rpc.version);
+      const shaped = adaptParamsToVersion(method, full, connection.rpc.version);
       const answer = await connection.rpc.call(method, shaped, {
         timeoutMs,
         graceMs: GRACE_MS,
@@ -395,30 +395,30 @@ export class TrackerClient {
 
   /** Tries one tracker after the other until one gives a final response or the deadline passes. */
   async #repeat<T>(
-    attempts: Attempts,
+    attempts: RetryState,
     send: (connection: TrackerConnection, timeoutMs: number) => Promise<T>,
   ): Promise<T> {
     for (;;) {
       const connection = await this.#connectionBefore(attempts);
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
-      if (leftMs <= 0) throw verdictOf(attempts, this.connectionError);
+      if (leftMs <= 0) throw deadlineErrorOf(attempts, this.connectionError);
       try {
-        const answer = send(connection, Math.min(this.#connector.patience * ATTEMPT_MS_MAX, leftMs));
-        return await this.#connector.answered(connection, answer);
+        const answer = send(connection, Math.min(this.#connector.timeoutFactor * ATTEMPT_MS_MAX, leftMs));
+        return await this.#connector.awaitResponse(connection, answer);
       } catch (error) {
         if (attempts.signal.aborted || !isRetryable(error))
-          throw withLocalSuggestion(explained(error, connection, attempts.method));
+          throw withLocalSuggestion(explainUnsupportedMethod(error, connection, attempts.method));
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(connection, error);
       }
-      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.connectionError);
+      if (performance.now() >= attempts.deadlineMs) throw deadlineErrorOf(attempts, this.connectionError);
       // A broken connection is replaced at once. Other failures wait, so that an unavailable cluster is not hammered.
       if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
     }
   }
 
-  async #connectionBefore(attempts: Attempts): Promise<TrackerConnection> {
+  async #connectionBefore(attempts: RetryState): Promise<TrackerConnection> {
     const { current } = this.#connector;
     if (current?.rpc.isOpen) return current;
     const leftMs = Math.max(0, attempts.deadlineMs - performance.now());
@@ -426,7 +426,7 @@ export class TrackerClient {
     try {
       return await this.#connector.connection(signal, attempts.isUrgent);
     } catch (error) {
-      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.connectionError);
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw deadlineErrorOf(attempts, this.connectionError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);
       throw error;
     }

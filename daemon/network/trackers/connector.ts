@@ -5,9 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
-import { dialFirst, explainRound, isFinal } from './dial-first.ts';
+import { dialFirst, bestDialErrorOf, isPermanentDialError } from './dial-first.ts';
 import { type DialOptions, dialTracker, type TrackerConnection } from './dial-tracker.ts';
-import { whileAlive } from './liveness.ts';
+import { withLivenessCheck } from './liveness.ts';
 import type { Route } from './routes.ts';
 
 /**
@@ -30,12 +30,12 @@ const SPREAD_MS_PER_STEP = 2_500;
  * The largest timeout factor. A large cluster's trackers get longer to respond, since leaving a busy tracker adds to
  * the load of all.
  */
-const PATIENCE_MAX = 2;
+const TIMEOUT_FACTOR_MAX = 2;
 /**
  * In a large cluster, the timeout factor for a dial that waits in a tracker's accept queue. A daemon that gave up would
  * join the end of that queue again, so a slow tracker would serve nobody in time.
  */
-const QUEUE_PATIENCE = 12;
+const QUEUE_TIMEOUT_FACTOR = 12;
 /**
  * The backoff between attempts to leave the tunnel. The first is early, since the tracker may only have been starting.
  */
@@ -92,8 +92,8 @@ export class TrackerConnector {
   }
 
   /** The factor for the times after which a tracker counts as unresponsive. */
-  get patience(): number {
-    return Math.min(this.#pace, PATIENCE_MAX);
+  get timeoutFactor(): number {
+    return Math.min(this.#pace, TIMEOUT_FACTOR_MAX);
   }
 
   /** Sets the cluster's pace (codec/tracker/pace.ts), for this and later connections. */
@@ -184,10 +184,10 @@ export class TrackerConnector {
   }
 
   /** Waits for a response on this connection, and drops the connection if the tracker goes silent. */
-  async answered<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
+  async awaitResponse<T>(connection: TrackerConnection, answer: Promise<T>): Promise<T> {
     this.#awaited.set(connection, (this.#awaited.get(connection) ?? 0) + 1);
     try {
-      return await whileAlive(connection, answer, this.patience, (why) => this.leave(connection, why));
+      return await withLivenessCheck(connection, answer, this.timeoutFactor, (why) => this.leave(connection, why));
     } finally {
       const others = this.#awaited.get(connection)! - 1;
       if (others > 0) this.#awaited.set(connection, others);
@@ -220,18 +220,18 @@ export class TrackerConnector {
     const outcome = await this.#dial(this.#options.tunnels(), signal);
     if (!Array.isArray(outcome)) return outcome;
     if (signal.aborted) return null;
-    const error = explainRound(outcome, this.#options.candidates());
+    const error = bestDialErrorOf(outcome, this.#options.candidates());
     this.#lastError = error;
-    if (isFinal(error)) for (const waiter of [...this.#waiters]) waiter.reject(error);
+    if (isPermanentDialError(error)) for (const waiter of [...this.#waiters]) waiter.reject(error);
     return null;
   }
 
   #dial(tunnels: readonly Route[], signal: AbortSignal): ReturnType<typeof dialFirst> {
     const { identity, trust, every } = this.#options;
-    const { patience } = this;
+    const { timeoutFactor } = this;
     // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to begin one.
-    const hedgeMs = (this.#isUrgent ? patience : this.#pace) * HEDGE_MS;
-    const queuePatience = this.#pace > 1 ? QUEUE_PATIENCE : patience;
+    const hedgeMs = (this.#isUrgent ? timeoutFactor : this.#pace) * HEDGE_MS;
+    const queueTimeoutFactor = this.#pace > 1 ? QUEUE_TIMEOUT_FACTOR : timeoutFactor;
     return dialFirst({
       addresses: this.#order(),
       tunnels,
@@ -239,8 +239,8 @@ export class TrackerConnector {
       identity,
       trust,
       every,
-      patience,
-      queuePatience,
+      timeoutFactor,
+      queueTimeoutFactor,
       signal,
     });
   }

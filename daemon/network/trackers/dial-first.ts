@@ -52,14 +52,14 @@ export async function dialFirst({
 }
 
 /** Reports whether dialling again cannot help. */
-export function isFinal(error: MtError): boolean {
+export function isPermanentDialError(error: MtError): boolean {
   return isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION');
 }
 
 /** Returns the most informative error of a failed round. */
-export function explainRound(errors: readonly MtError[], addresses: readonly Address[]): MtError {
+export function bestDialErrorOf(errors: readonly MtError[], addresses: readonly Address[]): MtError {
   const telling =
-    errors.find(isFinal) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));
+    errors.find(isPermanentDialError) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));
   if (telling) return telling;
   const refused = errors.find((error) => error instanceof TunnelRefused);
   const message = `No tracker can be reached (${addresses.map(formatAddress).join(', ')})`;

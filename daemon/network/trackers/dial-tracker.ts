@@ -10,11 +10,11 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
-import { explainSilence } from '../../../codec/service/large-packets.ts';
-import { mayBeRefusedLocally } from '../../../codec/system/network/local-network.ts';
+import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.ts';
+import { mayLackLocalNetworkPermission } from '../../../codec/system/network/local-network.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../../codec/tracker/tracker-rpc.ts';
 import { PROTOCOL_SINCE, PROTOCOL_VERSION_MAX } from '../../../codec/versions.ts';
-import type { Every } from '../../../codec/wire/keep-alive.ts';
+import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import { RpcConnection } from '../../../codec/wire/rpc.ts';
 import { connectTcp } from '../../base/system/connect.ts';
 import { openTunnel } from './open-tunnel.ts';
@@ -49,11 +49,11 @@ export interface DialOptions {
   readonly trust: ClusterTrust;
   readonly signal: AbortSignal;
   /** Multiplies the time for TLS and hello. */
-  readonly patience?: number;
+  readonly timeoutFactor?: number;
   /** The timeout factor once the tracker's computer has accepted the connection, which then waits in its queue. */
-  readonly queuePatience?: number;
+  readonly queueTimeoutFactor?: number;
   /** The keepalive's timer. */
-  readonly every?: Every | undefined;
+  readonly every?: IntervalScheduler | undefined;
 }
 
 /**
@@ -61,11 +61,11 @@ export interface DialOptions {
  * @throws MtError TRACKER_UNREACHABLE, UNTRUSTED_CLUSTER, PROTOCOL_VERSION, or the tracker's own error.
  */
 export async function dialTracker(address: Route, options: DialOptions): Promise<TrackerConnection> {
-  const { identity, trust, patience = 1, queuePatience = patience, every } = options;
+  const { identity, trust, timeoutFactor = 1, queueTimeoutFactor = timeoutFactor, every } = options;
   let isConnected = false;
   const unanswered = new AbortController();
-  setTimeout(() => isConnected || unanswered.abort(), patience * DIAL_MS_MAX).unref();
-  const late = AbortSignal.timeout(Math.max(patience, queuePatience) * DIAL_MS_MAX);
+  setTimeout(() => isConnected || unanswered.abort(), timeoutFactor * DIAL_MS_MAX).unref();
+  const late = AbortSignal.timeout(Math.max(timeoutFactor, queueTimeoutFactor) * DIAL_MS_MAX);
   const signal = AbortSignal.any([options.signal, unanswered.signal, late]);
   const tunnel =
     address.tunnel &&
@@ -104,7 +104,7 @@ export async function dialTracker(address: Route, options: DialOptions): Promise
     if (error instanceof MtError && error.code !== 'CLOSED' && !signal.aborted) throw error;
     const why = unreachable(address, signal.aborted ? new Error('it did not answer in time') : (error as Error));
     const isLate = signal.aborted && !options.signal.aborted;
-    throw isLate && isConnected ? await explainSilence(address, why) : why;
+    throw isLate && isConnected ? await diagnoseStalledHandshake(address, why) : why;
   } finally {
     signal.removeEventListener('abort', abort);
   }
@@ -126,7 +126,7 @@ export function probeTracker(addresses: readonly Route[], options: DialOptions):
 }
 
 /** Opens a new stream to the tracker of this connection, by the same route, before TLS. */
-export async function connectBeside({ remote }: TrackerConnection, signal: AbortSignal): Promise<Duplex> {
+export async function openStreamToTracker({ remote }: TrackerConnection, signal: AbortSignal): Promise<Duplex> {
   return remote.tunnel ? (await openTunnel(remote.tunnel, signal)).stream : connectTcp(remote, signal);
 }
 
@@ -174,13 +174,13 @@ function unreachable(address: Address, cause: Error): MtError {
   const message = `The tracker at ${formatAddress(address)} cannot be reached: ${why}`;
   // A host name with several addresses fails with one error for each.
   const failures = cause instanceof AggregateError ? cause.errors : [cause];
-  if (!failures.some(mayBeRefusedLocally)) return new MtError('TRACKER_UNREACHABLE', message);
+  if (!failures.some(mayLackLocalNetworkPermission)) return new MtError('TRACKER_UNREACHABLE', message);
   const advice = 'If that computer is on, allow node in System Settings, Privacy & Security, Local Network.';
   return new MtError('TRACKER_UNREACHABLE', withCause(message, 'local_network'), advice);
 }
 
 /** Converts an older tracker's PROTOCOL error into a message that it does not support the call. */
-export function explained(error: unknown, { rpc }: TrackerConnection, method: string): unknown {
+export function explainUnsupportedMethod(error: unknown, { rpc }: TrackerConnection, method: string): unknown {
   if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
   return unknownThere(method);
 }

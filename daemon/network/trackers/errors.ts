@@ -11,7 +11,7 @@ export function outcomeUnknown(method: string): MtError {
 }
 
 /** Like `outcomeUnknown`, for a command that stays in the outbox. */
-export function unknownYet(method: string): MtError {
+export function outcomePending(method: string): MtError {
   return new MtError(
     'OUTCOME_UNKNOWN',
     `${method} was sent, but no tracker answered in time: it may or may not have taken effect`,
@@ -19,7 +19,7 @@ export function unknownYet(method: string): MtError {
   );
 }
 
-export function notTaken(): MtError {
+export function notAcceptedInTime(): MtError {
   return new MtError(
     'NO_QUORUM',
     'The trackers did not accept it in time',

@@ -22,7 +22,7 @@ export async function groupMadeAt(
 }
 
 /** Reports whether two creation times belong to different groups. An unknown time (null) counts as the same group. */
-export function isAnother(madeAt: number | null, nowMadeAt: number | null): boolean {
+export function isDifferentGroup(madeAt: number | null, nowMadeAt: number | null): boolean {
   return madeAt !== null && nowMadeAt !== null && madeAt !== nowMadeAt;
 }
 
@@ -30,7 +30,7 @@ export function isAnother(madeAt: number | null, nowMadeAt: number | null): bool
  * Reports whether the group was recreated since a file was shared with it. Checked before a delayed announcement.
  * @throws MtError if the query fails.
  */
-export async function isForAnother(
+export async function wasGroupRecreated(
   client: Pick<TrackerClient, 'pages'>,
   {
     groupId,
@@ -38,10 +38,10 @@ export async function isForAnother(
   }: { readonly groupId: string; readonly groupMadeAt?: number | null | undefined },
   wait: CallSettings,
 ): Promise<boolean> {
-  return madeAt !== null && isAnother(madeAt, await groupMadeAt(client, groupId, wait));
+  return madeAt !== null && isDifferentGroup(madeAt, await groupMadeAt(client, groupId, wait));
 }
 
 /** Returns the error for a recreated group. @param how advice on how to continue with the new group. */
-export function anotherGroup(groupId: string, how: string): MtError {
+export function groupRecreatedError(groupId: string, how: string): MtError {
   return new MtError('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`, how);
 }

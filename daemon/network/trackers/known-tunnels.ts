@@ -4,17 +4,17 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
 import { StoredProxy } from './proxy.ts';
-import { type Route, routesThrough } from './routes.ts';
+import { type Route, tunnelRoutesOf } from './routes.ts';
 
 export class KnownTunnels {
   readonly proxy: StoredProxy;
-  readonly #settings: SettingsStore;
+  readonly #settings: SettingsTable;
   #stored: Setting<'tunnels'>;
   #invited: readonly string[] = [];
 
-  constructor(settings: SettingsStore) {
+  constructor(settings: SettingsTable) {
     this.proxy = new StoredProxy(settings, process.env);
     this.#settings = settings;
     this.#stored = settings.get('tunnels') ?? { told: null, used: null };
@@ -27,7 +27,7 @@ export class KnownTunnels {
   /** Returns the tunnel routes, the likeliest first. */
   routes(): Route[] {
     const urls = new Set([this.#stored.told, this.#stored.used, ...this.#invited]);
-    return [...urls].flatMap((url) => (url === null ? [] : routesThrough(url, this.proxy.variables)));
+    return [...urls].flatMap((url) => (url === null ? [] : tunnelRoutesOf(url, this.proxy.variables)));
   }
 
   /**
@@ -43,7 +43,7 @@ export class KnownTunnels {
   }
 
   /** Records the tunnel URL that the trackers advertise. @param url null if the server offers none. */
-  onTold(url: string | null): void {
+  onAdvertised(url: string | null): void {
     this.#store({ told: url, used: url && this.#stored.used });
   }
 

@@ -31,12 +31,12 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
  * Adapts a read's parameters to the tracker's protocol version: long listings are requested in columns.
  * @param version trackers of release 0.1.0 (version 1) have only rows, and reject unknown fields.
  */
-export function withShape<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
+export function adaptParamsToVersion<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
   if (method === 'list_versions' && version < PROTOCOL_SINCE.trees) {
     const { own: _own, ...older } = params as P & { own?: boolean };
     return older as P;
   }
-  if (!('columns' in trackerApi[method].params.entries)) return withoutDetails(method, params, version);
+  if (!('columns' in trackerApi[method].params.entries)) return withoutNewerParams(method, params, version);
   const { manifest_hashes, ...older } = params as P & { manifest_hashes?: boolean };
   const known = (version < PROTOCOL_SINCE.packedColumns ? older : params) as P;
   return version > 1 ? { ...known, columns: true } : known;
@@ -53,7 +53,7 @@ const DETAILS: Partial<Record<keyof TrackerApi, string>> = {
   check_purged: 'by_mark',
 };
 
-export function withoutDetails<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
+export function withoutNewerParams<P extends object>(method: keyof TrackerApi, params: P, version: number): P {
   if (version >= PROTOCOL_SINCE.pathDetails || !DETAILS[method]) return params;
   return Object.fromEntries(Object.entries(params).filter(([name]) => name !== DETAILS[method])) as P;
 }

@@ -10,7 +10,7 @@ import { withCause } from '../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { connectTcp } from '../../base/system/connect.ts';
-import { streamOf, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
+import { streamOverWebSocket, TUNNEL_PATH, WEBSOCKET_OPTIONS } from '../../base/system/websocket-stream.ts';
 import { addressOf, type Tunnel } from './routes.ts';
 
 const PROXY_ADVICE = withCommand('Correct it with ', 'mt proxy HOST:PORT', ', or remove it with mt proxy off.');
@@ -47,7 +47,7 @@ export async function openTunnel(
   });
   tcp.on('error', () => {});
   try {
-    const socket = proxy ? await askProxy(tcp, proxy, addressOf(gateway), signal) : tcp;
+    const socket = proxy ? await connectThroughProxy(tcp, proxy, addressOf(gateway), signal) : tcp;
     return { stream: await upgrade(socket, gateway, signal), tcp };
   } catch (error) {
     tcp.destroy();
@@ -56,7 +56,7 @@ export async function openTunnel(
 }
 
 /** Sends CONNECT to the proxy (RFC 9110 §9.3.6). An https proxy gets a password, so its certificate is checked. */
-async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Socket> {
+async function connectThroughProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSignal): Promise<Socket> {
   const { request } = await import('node:http');
   const path = formatAddress(to);
   const credentials = Buffer.from(percentDecode(`${proxy.username}:${proxy.password}`)).toString('base64');
@@ -66,8 +66,8 @@ async function askProxy(tcp: Socket, proxy: URL, to: Address, signal: AbortSigna
     ...(proxy.username && { 'Proxy-Authorization': `Basic ${credentials}` }),
   };
   const createConnection = (): Socket => secured(tcp, proxy, { rejectUnauthorized: true });
-  const asked = request({ method: 'CONNECT', path, headers, createConnection }).on('error', () => {});
-  const [{ statusCode }, socket] = (await once(asked.end(), 'connect', { signal })) as [IncomingMessage, Socket];
+  const sent = request({ method: 'CONNECT', path, headers, createConnection }).on('error', () => {});
+  const [{ statusCode }, socket] = (await once(sent.end(), 'connect', { signal })) as [IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   const what = statusCode === 407 ? 'needs a valid user name and password' : `does not connect to ${path}`;
   const cause = statusCode === 407 ? 'proxy_login' : 'proxy_refuses';
@@ -92,7 +92,7 @@ async function upgrade(socket: Socket, gateway: URL, signal: AbortSignal): Promi
   );
   // The other end sends nothing first, so no message is missed.
   await once(webSocket, 'open', { signal });
-  return streamOf(webSocket);
+  return streamOverWebSocket(webSocket);
 }
 
 function refusal({ origin }: URL, status: number): TunnelRefused {

@@ -8,12 +8,12 @@ import type { Logger } from 'pino';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isDiskFull, stateError } from '../../base/system/disk-error.ts';
-import type { NewOutboxRow, OutboxRow, OutboxStore } from '../../storage/database/outbox-store.ts';
-import type { SettingsStore, StoredSession } from '../../storage/database/settings-store.ts';
-import { type Sqlite, syncStore, withoutFsync } from '../../storage/database/store.ts';
+import type { NewOutboxRow, OutboxRow, OutboxTable } from '../../storage/database/outbox-store.ts';
+import type { SettingsTable, StoredSession } from '../../storage/database/settings-store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/store.ts';
 import { COMMAND_MS_DEFAULT, type CommandSettings, type TrackerClient } from './client.ts';
-import { notTaken, unknownYet } from './errors.ts';
-import { anotherGroup, isForAnother } from './group-identity.ts';
+import { notAcceptedInTime, outcomePending } from './errors.ts';
+import { groupRecreatedError, wasGroupRecreated } from './group-identity.ts';
 
 const ATTEMPT_MS_MAX = 2_500;
 const RETRY_MS_MAX = 2_000;
@@ -48,7 +48,7 @@ export interface OutboxOwner {
    */
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void;
   /** Reports whether the share that this command ended exists again, so that the command is obsolete. */
-  isBack(row: OutboxRow): boolean;
+  isSharedAgain(row: OutboxRow): boolean;
 }
 
 interface Waiter {
@@ -63,16 +63,16 @@ export interface WaitOptions {
   readonly withdrawable: boolean;
 }
 
-export interface OutboxParts {
+export interface OutboxDeps {
   readonly db: Sqlite;
-  readonly store: OutboxStore;
-  readonly settings: SettingsStore;
+  readonly table: OutboxTable;
+  readonly settings: SettingsTable;
   readonly client: TrackerClient;
   readonly log: Logger;
 }
 
 export class Outbox {
-  readonly #parts: OutboxParts;
+  readonly #deps: OutboxDeps;
   /**
    * Rows that may have reached a tracker. Only a waiting caller needs this, so it is not persisted: an earlier
    * process's rows have no caller.
@@ -88,13 +88,13 @@ export class Outbox {
   readonly #unnoted = new Map<number, MtError>();
   #registering: Promise<string> | null = null;
 
-  constructor(parts: OutboxParts) {
-    this.#parts = parts;
+  constructor(deps: OutboxDeps) {
+    this.#deps = deps;
   }
 
   /** The number of pending commands. */
   get size(): number {
-    return this.#parts.store.count();
+    return this.#deps.table.count();
   }
 
   start(owner: OutboxOwner): void {
@@ -112,7 +112,7 @@ export class Outbox {
    * that.
    */
   add(row: NewOutboxRow): OutboxRow {
-    return this.#parts.store.add(row, Date.now());
+    return this.#deps.table.add(row, Date.now());
   }
 
   /**
@@ -152,13 +152,13 @@ export class Outbox {
 
   /** Called at login. Delivers the user's commands that an earlier session left unsent. */
   onSession({ token, userId }: StoredSession): void {
-    const { db, store } = this.#parts;
-    const parked = store.parked(userId);
+    const { db, table } = this.#deps;
+    const parked = table.parked(userId);
     if (parked.length === 0) return;
     db.transaction(() => {
       for (const row of parked) {
-        if (!this.#owner?.isBack(row)) this.add({ ...row, session: token });
-        store.delete(row.seq);
+        if (!this.#owner?.isSharedAgain(row)) this.add({ ...row, session: token });
+        table.delete(row.seq);
       }
     })();
     this.kick();
@@ -166,7 +166,7 @@ export class Outbox {
 
   /** Called when a tracker connects. Repeats the logouts that another cluster has refused. */
   onCluster(clusterId: string): void {
-    const { db, settings } = this.#parts;
+    const { db, settings } = this.#deps;
     const refused = settings.get('refused_logouts') ?? [];
     const due = refused.filter(({ refusedBy }) => refusedBy !== clusterId);
     if (due.length === 0) return;
@@ -186,7 +186,7 @@ export class Outbox {
     this.#running = this.#run().finally(() => {
       this.#running = null;
       // A row may have been added since the last query.
-      if (!this.#closing.signal.aborted && this.#parts.store.oldest(1).length > 0) this.kick();
+      if (!this.#closing.signal.aborted && this.#deps.table.oldest(1).length > 0) this.kick();
     });
   }
 
@@ -214,7 +214,7 @@ export class Outbox {
 
   /** Returns the oldest row and, if it is a share, the following shares of other files. */
   #next(): OutboxRow[] {
-    const rows = this.#parts.store.oldest(TOGETHER_MAX);
+    const rows = this.#deps.table.oldest(TOGETHER_MAX);
     const files = new Set<string>();
     let bytes = 0;
     for (const [i, row] of rows.entries()) {
@@ -232,8 +232,8 @@ export class Outbox {
     // Flush before the sequence numbers are sent. After a power loss no other command may reuse one, and no earlier row
     // may reappear, since the trackers discard acknowledged replies. Writes since the last flush were not durable.
     const wereSent = rows.every(({ seq }) => this.#sent.has(seq));
-    const trouble = wereSent ? null : await syncStore(this.#parts.db).catch((cause: unknown) => cause);
-    if (trouble) return rows.map(({ seq }) => this.#unwritable(seq, trouble));
+    const flushError = wereSent ? null : await syncDatabase(this.#deps.db).catch((cause: unknown) => cause);
+    if (flushError) return rows.map(({ seq }) => this.#unwritable(seq, flushError));
     return await Promise.all(rows.map((row) => this.#deliver(row, rows[0]!.seq)));
   }
 
@@ -248,9 +248,9 @@ export class Outbox {
       if (isDiskFull(caught)) return this.#unwritable(row.seq, caught);
       const error = toMtError(caught);
       if (error.code === 'INTERNAL')
-        this.#parts.log.error({ err: caught, method: row.method }, 'outbox delivery failed');
+        this.#deps.log.error({ err: caught, method: row.method }, 'outbox delivery failed');
       if (isMtError(error, 'CLIENT_EXPIRED')) {
-        this.#parts.settings.delete('outbox_client');
+        this.#deps.settings.delete('outbox_client');
         return null;
       }
       // Trackers without this command list no earlier versions or removed files, so it is unnecessary there.
@@ -267,7 +267,7 @@ export class Outbox {
   }
 
   async #send(row: OutboxRow, acked: number, settings: { timeoutMs: number; signal: AbortSignal }): Promise<unknown> {
-    const { client } = this.#parts;
+    const { client } = this.#deps;
     const request = { client_id: await this.#clientId(settings), seq: row.seq, acked };
     const full: CommandSettings = {
       ...settings,
@@ -287,13 +287,13 @@ export class Outbox {
     const { manifest, manifestHash: manifest_hash, ...made } = payload;
     if (row.method !== 'share_file') return client.command('record_share', { ...ofFile, manifest_hash }, full);
     const isLate = !this.#waiters.has(row.seq);
-    if (isLate && (await isForAnother(client, { ...row.file, ...made }, { ...settings, session: row.session })))
-      throw anotherGroup(row.file.groupId, 'The file was meant for the first one.');
+    if (isLate && (await wasGroupRecreated(client, { ...row.file, ...made }, { ...settings, session: row.session })))
+      throw groupRecreatedError(row.file.groupId, 'The file was meant for the first one.');
     return client.command('share_file', { ...ofFile, manifest }, full);
   }
 
   async #clientId(settings: { timeoutMs: number; signal: AbortSignal }): Promise<string> {
-    const known = this.#parts.settings.get('outbox_client');
+    const known = this.#deps.settings.get('outbox_client');
     if (known) return known;
     this.#registering ??= this.#register(settings).finally(() => {
       this.#registering = null;
@@ -302,8 +302,8 @@ export class Outbox {
   }
 
   async #register(settings: { timeoutMs: number; signal: AbortSignal }): Promise<string> {
-    const made = await this.#parts.client.registerClient(settings);
-    this.#parts.settings.set('outbox_client', made);
+    const made = await this.#deps.client.registerClient(settings);
+    this.#deps.settings.set('outbox_client', made);
     return made;
   }
 
@@ -312,14 +312,14 @@ export class Outbox {
    * @returns false if the local disk is too full for that. A redelivery gets the same response.
    */
   #finish(seq: number, delivery: Delivery): boolean {
-    const { db, store } = this.#parts;
-    const row = store.get(seq);
+    const { db, table } = this.#deps;
+    const row = table.get(seq);
     if (!row) return true;
     try {
       const forget = db.transaction(() => {
         this.#owner!.delivered(row, delivery, this.#waiters.has(seq));
-        if ('error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN')) this.#keepUnheard(row);
-        store.delete(seq);
+        if ('error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN')) this.#keepRefused(row);
+        table.delete(seq);
       });
       // A refusal must be durable, so that it is not resent after a power loss. An accepted command gets the same reply
       // if it is resent.
@@ -336,8 +336,8 @@ export class Outbox {
     return true;
   }
 
-  #keepUnheard(row: OutboxRow): void {
-    const { client, settings } = this.#parts;
+  #keepRefused(row: OutboxRow): void {
+    const { client, settings } = this.#deps;
     if (row.method === 'stop_share' || row.method === 'drop_copy') this.#park(row);
     if (row.method !== 'logout') return;
     const logout = { token: row.session, userId: row.userId, refusedBy: client.tracker?.clusterId ?? null };
@@ -346,27 +346,27 @@ export class Outbox {
 
   /** Keeps a command for the user's next session. Otherwise the trackers would count a copy that no longer exists. */
   #park(row: OutboxRow): void {
-    const now = this.#parts.settings.get('session');
+    const now = this.#deps.settings.get('session');
     const isNext = now?.userId === row.userId && now.token !== row.session;
     if (!isNext) this.add({ ...row, session: '' });
-    else if (!this.#owner!.isBack(row)) this.add({ ...row, session: now.token });
+    else if (!this.#owner!.isSharedAgain(row)) this.add({ ...row, session: now.token });
   }
 
   #unwritable(seq: number, cause: unknown): null {
     this.#unnoted.set(seq, stateError("The daemon's own state cannot be written", cause));
-    this.#parts.log.error({ err: cause }, 'the outbox cannot be written; what was delivered is delivered again');
+    this.#deps.log.error({ err: cause }, 'the outbox cannot be written; what was delivered is delivered again');
     return null;
   }
 
   /** Handles the caller's deadline. */
   #expire(seq: number): void {
     const waiter = this.#waiters.get(seq);
-    const row = this.#parts.store.get(seq);
+    const row = this.#deps.table.get(seq);
     // An attempt under way ends at the same deadline and comes back here.
     if (!waiter || !row || this.#inFlight.has(seq)) return;
     const wasSent = this.#sent.has(seq);
-    const said = this.#unnoted.get(seq) ?? (wasSent ? unknownYet(row.method) : this.#lastError);
-    const error = said ?? this.#parts.client.connectionError ?? notTaken();
+    const lastFailure = this.#unnoted.get(seq) ?? (wasSent ? outcomePending(row.method) : this.#lastError);
+    const error = lastFailure ?? this.#deps.client.connectionError ?? notAcceptedInTime();
     if (waiter.withdrawable && !wasSent && this.#finish(seq, { error })) return;
     waiter.settle({ error });
   }

@@ -9,7 +9,7 @@ import type { CallSettings, TrackerClient } from './client.ts';
 /** The interval between probes. A probe that could not run is repeated after RETRY_MS. */
 const AGAIN_MS = 10 * 60_000;
 const RETRY_MS = 30_000;
-const ASK_MS_MAX = 6_000;
+const PROBE_MS_MAX = 6_000;
 
 export class PortCheck {
   readonly #client: TrackerClient;
@@ -31,17 +31,17 @@ export class PortCheck {
   }
 
   /** Has a tracker dial the port now. @throws MtError if the trackers cannot be queried. */
-  async ask(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
+  async probe(settings: CallSettings): Promise<Result<TrackerApi, 'dial_back'>> {
     const { host, port } = this.#address();
-    const canTell =
+    const canSendAddress =
       (this.#client.connection?.version ?? 0) >= PROTOCOL_SINCE.portCheckAddress && /^[\d.]+$|:/.test(host);
-    return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
+    return this.#client.read('dial_back', canSendAddress ? { address: { host, port } } : {}, settings);
   }
 
   /** Probes again, after an address change or a login. */
   refresh(): void {
     clearTimeout(this.#timer);
-    this.ask({ timeoutMs: ASK_MS_MAX })
+    this.probe({ timeoutMs: PROBE_MS_MAX })
       .then(({ verdict }) => (verdict === 'not_tried' ? null : verdict === 'reachable'))
       .catch(() => null)
       .then((open) => {

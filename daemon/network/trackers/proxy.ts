@@ -2,7 +2,7 @@
 import type { ProxyVariables } from '../../../codec/control/proxy-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import type { Setting, SettingsStore } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
 
 /** The reason why a proxy setting cannot be used. It never quotes the setting, which may contain a password. */
 export interface UnusableProxy {
@@ -22,14 +22,14 @@ export function parseProxy(typed: string): URL | UnusableProxy | null {
 }
 
 export class StoredProxy {
-  readonly #settings: SettingsStore;
+  readonly #settings: SettingsTable;
   #stored: Setting<'proxy'>;
 
   /**
    * Loads the stored proxy. The environment overrides it only when the environment has changed, so that it does not
    * undo `set` at each start.
    */
-  constructor(settings: SettingsStore, env: NodeJS.ProcessEnv) {
+  constructor(settings: SettingsTable, env: NodeJS.ProcessEnv) {
     this.#settings = settings;
     this.#stored = settings.get('proxy') ?? { url: '', exceptions: '', from_env: '' };
     // As in curl, lower case comes first.

@@ -20,7 +20,7 @@ export interface Route extends Address {
  * Returns the routes to a tunnel: through the proxy, and directly, since a laptop keeps its setting when it leaves the
  * proxy's network.
  */
-export function routesThrough(url: string, variables: ProxyVariables): Route[] {
+export function tunnelRoutesOf(url: string, variables: ProxyVariables): Route[] {
   const parsed = parseHttpUrl(url);
   if (!parsed) return [];
   const address = addressOf(parsed);

@@ -15,7 +15,7 @@ const AGAIN_MS = 1_000;
  */
 export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () => false): TrackerPort {
   return {
-    locateFile: (file, options) => client.read('locate_file', ofVersion(file), options),
+    locateFile: (file, options) => client.read('locate_file', versionParamsOf(file), options),
     locateBatch: (groupId, items, options) => {
       const rows = items.map(({ fileName, manifestHash }) => ({
         file_name: fileName,
@@ -23,28 +23,28 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       }));
       return client.read('locate_batch', { group_id: groupId, items: rows }, options);
     },
-    getManifest: async (file, options) => (await client.read('get_manifest', ofVersion(file), options)).manifest,
+    getManifest: async (file, options) => (await client.read('get_manifest', versionParamsOf(file), options)).manifest,
     hasVersion: (file, content, options) => hasVersion(client, file, content, options),
     beginDownload: async (file, manifestHash, options) => {
       const manifest_hash = manifestHash as Uint8Array<ArrayBuffer>;
-      await client.command('begin_download', { ...ofFile(file), manifest_hash }, options);
+      await client.command('begin_download', { ...fileParamsOf(file), manifest_hash }, options);
     },
     dropCopy: async (file, manifestHash, options) => {
-      await client.command('drop_copy', { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
+      await client.command('drop_copy', { ...fileParamsOf(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
     },
     checkBearers: async (bearers, options) =>
-      (await client.read('check_holders', ofBearers(bearers), options)).standings,
+      (await client.read('check_holders', bearerParamsOf(bearers), options)).standings,
     callPeer: async (file, { fingerprint, ticket, call }, options) => {
-      const params = { ...ofVersion(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
+      const params = { ...versionParamsOf(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
       // A pair of ports carries only one TCP connection. Each call therefore punches from a port of its own, or it
       // would collide with the other transfers between the same two daemons.
-      const asked = isOpen() ? null : await client.readFromNewPort('call_peer', params, options);
-      return asked ? { ...asked.answer, from: asked.local } : client.read('call_peer', params, options);
+      const response = isOpen() ? null : await client.readFromNewPort('call_peer', params, options);
+      return response ? { ...response.answer, from: response.local } : client.read('call_peer', params, options);
     },
     localEnd: () => (client.tracker?.address.tunnel ? null : (client.connection?.local ?? null)),
     connectTo: (tracker, signal) => client.connectTo(tracker, signal),
     reportPeer: (file, { userId, fingerprint }, reason) => {
-      const report = { ...ofFile(file), user_id: userId, fingerprint, reason };
+      const report = { ...fileParamsOf(file), user_id: userId, fingerprint, reason };
       client.read('report_peer', report).catch((error: unknown) => {
         log.debug({ code: toMtError(error).code, user: userId }, 'a banned source could not be reported');
       });
@@ -52,7 +52,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
     watchFile: async (file, onEvent, signal) => {
       while (!signal.aborted) {
         try {
-          return await client.watch('watch_file', ofVersion(file), onEvent, signal);
+          return await client.watch('watch_file', versionParamsOf(file), onEvent, signal);
         } catch (error) {
           const { code } = toMtError(error);
           log.debug({ code, group: file.groupId, file: file.fileName }, 'the event stream of a file ended');
@@ -79,7 +79,7 @@ export async function hasVersion(
   { size, sha1 }: Pick<Manifest, 'size' | 'sha1'>,
   options?: CallSettings,
 ): Promise<boolean> {
-  const { versions } = await client.read('list_versions', { ...ofFile(file), own: true }, options);
+  const { versions } = await client.read('list_versions', { ...fileParamsOf(file), own: true }, options);
   return versions.some((version) => version.size === size && Buffer.compare(version.sha1, sha1) === 0);
 }
 
@@ -87,17 +87,17 @@ export async function hasVersion(
  * Converts a version reference to tracker parameters. The version is sent only when it is set, because older trackers
  * do not know the field.
  */
-export function ofVersion({ version, manifestHash, ...file }: VersionRef) {
-  if (manifestHash) return { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) };
-  return { ...ofFile(file), ...(version !== undefined && { version }) };
+export function versionParamsOf({ version, manifestHash, ...file }: VersionRef) {
+  if (manifestHash) return { ...fileParamsOf(file), manifest_hash: Uint8Array.from(manifestHash) };
+  return { ...fileParamsOf(file), ...(version !== undefined && { version }) };
 }
 
-export function ofBearers(bearers: Parameters<TrackerPort['checkBearers']>[0]) {
+export function bearerParamsOf(bearers: Parameters<TrackerPort['checkBearers']>[0]) {
   return {
     holders: bearers.map(({ userId, fingerprint, groupId }) => ({ user_id: userId, fingerprint, group_id: groupId })),
   };
 }
 
-function ofFile({ groupId, fileName }: FileRef): { group_id: string; file_name: string } {
+function fileParamsOf({ groupId, fileName }: FileRef): { group_id: string; file_name: string } {
   return { group_id: groupId, file_name: fileName };
 }

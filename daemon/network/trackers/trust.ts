@@ -7,17 +7,17 @@ import { fingerprintOf, verifyTrackerChain } from '../../../codec/auth/identity.
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
 import type { Route } from './routes.ts';
 
 export class ClusterTrust {
-  readonly #settings: SettingsStore;
+  readonly #settings: SettingsTable;
   /** Keys from the tracker info file. If there are any, only they and their successors are trusted. */
   readonly #named: readonly string[];
   readonly #trustFirstUse: boolean;
   #keys: readonly KeyObject[];
 
-  constructor(settings: SettingsStore, namedFingerprints: readonly string[], trustFirstUse: boolean) {
+  constructor(settings: SettingsTable, namedFingerprints: readonly string[], trustFirstUse: boolean) {
     this.#settings = settings;
     this.#named = namedFingerprints;
     this.#trustFirstUse = trustFirstUse;
@@ -32,7 +32,7 @@ export class ClusterTrust {
   }
 
   /** Reports whether trackers with this key would be refused for sure. */
-  isOther(fingerprint: string): boolean {
+  isOtherCluster(fingerprint: string): boolean {
     const pins = this.pins;
     return pins.length > 0 && !pins.includes(fingerprint);
   }

@@ -2,7 +2,7 @@
 import type { TrackerClient } from './client.ts';
 import { probeTracker } from './dial-tracker.ts';
 import { TunnelRefused } from './open-tunnel.ts';
-import { routesThrough } from './routes.ts';
+import { tunnelRoutesOf } from './routes.ts';
 
 /** The probe's timeout. It equals that of a tracker's dial-back, which runs concurrently. */
 const CHECK_MS_MAX = 3_000;
@@ -19,7 +19,7 @@ export async function checkTunnel({
   const url = tunnels.told;
   if (url === null) return null;
   try {
-    await probeTracker(routesThrough(url, tunnels.proxy.variables), {
+    await probeTracker(tunnelRoutesOf(url, tunnels.proxy.variables), {
       identity,
       trust,
       signal: AbortSignal.timeout(CHECK_MS_MAX),

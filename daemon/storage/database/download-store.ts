@@ -3,7 +3,7 @@
 // main thread for hundreds of milliseconds on a busy disk.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
-import { type Sqlite, syncStore, withoutFsync } from './store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from './store.ts';
 
 /**
  *   downloading ◀──▶ paused          finishing: all pieces are verified, and the rename is pending
@@ -82,7 +82,7 @@ interface Row {
 /** The value of `is_earlier` for a file that was removed from its group. */
 const REMOVED = 2;
 
-export class DownloadStore {
+export class DownloadTable {
   readonly #insert: Statement<unknown[]>;
   readonly #all: Statement<[number], Row>;
   readonly #update: Statement<unknown[]>;
@@ -208,7 +208,7 @@ export class DownloadStore {
 
   /** Makes all earlier writes durable. The fsync runs in the thread pool. */
   async sync(): Promise<void> {
-    await syncStore(this.#db);
+    await syncDatabase(this.#db);
   }
 
   #withoutFsync<P extends unknown[]>(statement: Statement<P>, ...values: P) {

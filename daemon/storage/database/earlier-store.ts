@@ -2,7 +2,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { ServableShare } from './share-store.ts';
-import { type Sqlite, syncStore, withoutFsync } from './store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from './store.ts';
 
 /** A copy without its manifest, which is large. */
 export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {
@@ -33,7 +33,7 @@ const COLUMNS =
 const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ? AND manifest_hash = ?';
 type Key = [string, string, string, Uint8Array];
 
-export class EarlierStore {
+export class EarlierCopyTable {
   readonly #db: Sqlite;
   readonly #insert: Statement<unknown[]>;
   readonly #all: Statement<[], Row>;
@@ -75,7 +75,7 @@ export class EarlierStore {
   /** Makes the writes of `work` durable. The fsync runs in the thread pool. */
   async durably(work: () => void): Promise<void> {
     withoutFsync(this.#db, work);
-    await syncStore(this.#db);
+    await syncDatabase(this.#db);
   }
 
   manifest(copy: EarlierCopy): Uint8Array | null {

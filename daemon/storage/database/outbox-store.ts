@@ -28,7 +28,7 @@ interface Row {
   manifest_hash: Buffer | null;
 }
 
-export class OutboxStore {
+export class OutboxTable {
   readonly #insert: Statement<unknown[]>;
   readonly #oldest: Statement<[number], Row>;
   readonly #get: Statement<[number], Row>;

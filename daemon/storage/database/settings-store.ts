@@ -79,7 +79,7 @@ export const SETTINGS = {
 export type SettingKey = keyof typeof SETTINGS;
 export type Setting<K extends SettingKey> = v.InferOutput<(typeof SETTINGS)[K]>;
 
-export class SettingsStore {
+export class SettingsTable {
   readonly #get: Statement<[string], { value: string }>;
   readonly #set: Statement<[string, string]>;
   readonly #delete: Statement<[string]>;

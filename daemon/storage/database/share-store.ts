@@ -80,7 +80,7 @@ const NAMES_MAX = 4;
 /** The fields that record the scrub's progress. */
 const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
 
-export class ShareStore {
+export class ShareTable {
   readonly #db: Sqlite;
   readonly #insert: Statement<unknown[]>;
   readonly #all: Statement<[], Row>;

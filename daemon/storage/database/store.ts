@@ -4,10 +4,10 @@
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
-import { newerData } from '../../../codec/causes/newer-data.ts';
+import { newerDataError } from '../../../codec/causes/newer-data.ts';
 import { readOwnFile } from '../../../codec/system/base/own-files.ts';
 import { mayBeRemote } from '../../../codec/system/files/disks.ts';
-import { FULL_SYNC } from '../../../codec/system/files/durable.ts';
+import { FULL_FSYNC_PRAGMA } from '../../../codec/system/files/durable.ts';
 import { shrinkWhenIdle } from '../../../codec/system/process/idle-memory.ts';
 
 export type Sqlite = Database.Database;
@@ -165,7 +165,7 @@ const MIGRATIONS: readonly string[] = [
  * @param path the SQLite file, in an existing directory that is private to this user.
  * @throws MtError INTERNAL if a newer release wrote the file.
  */
-export function openStore(path: string): Sqlite {
+export function openDaemonDatabase(path: string): Sqlite {
   return openDurably(path, migrate);
 }
 
@@ -178,7 +178,7 @@ export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite
     db.pragma('journal_mode = WAL');
     db.pragma('foreign_keys = ON');
     shrinkWhenIdle(db);
-    db.pragma(FULL_SYNC);
+    db.pragma(FULL_FSYNC_PRAGMA);
     setDurable(db);
     prepare(db);
     // In WAL mode, a new file's first write may reset this to NORMAL. Set it again, and verify it.
@@ -194,7 +194,7 @@ export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite
 
 /**
  * Runs `work` without an fsync. Its writes survive kill -9 at once, and a power loss after the next durable write or
- * `syncStore`.
+ * `syncDatabase`.
  */
 export function withoutFsync<T>(db: Sqlite, work: () => T): T {
   if (db.inTransaction) return work(); // the outer transaction decides about the fsync
@@ -210,7 +210,7 @@ export function withoutFsync<T>(db: Sqlite, work: () => T): T {
 const withFailedFlush = new WeakSet<Sqlite>();
 
 /** Makes all earlier writes durable. The fsync runs in the thread pool. */
-export async function syncStore(db: Sqlite): Promise<void> {
+export async function syncDatabase(db: Sqlite): Promise<void> {
   await using wal = await open(`${db.name}-wal`, 'r+');
   await wal.datasync().catch((error: unknown) => {
     withFailedFlush.add(db);
@@ -229,7 +229,7 @@ function setDurable(db: Sqlite): void {
 
 function migrate(db: Sqlite): void {
   const found = db.pragma('user_version', { simple: true }) as number;
-  if (found > SCHEMA_VERSION) throw newerData('INTERNAL', db.name);
+  if (found > SCHEMA_VERSION) throw newerDataError('INTERNAL', db.name);
   db.transaction(() => {
     if (found === 0) db.exec(readOwnFile('daemon/schema.sql', new URL('./schema.sql', import.meta.url)).toString());
     for (let version = Math.max(found, 1); version < SCHEMA_VERSION; version++) db.exec(MIGRATIONS[version - 1]!);
@@ -238,6 +238,6 @@ function migrate(db: Sqlite): void {
 }
 
 /** Reports whether this database has no shares, downloads or folders. */
-export function isUnused(db: Sqlite): boolean {
+export function hasNoUserData(db: Sqlite): boolean {
   return USERS_TABLES.every((table) => db.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get() === undefined);
 }

@@ -4,13 +4,13 @@ import { hash as digest } from 'node:crypto';
 import { encodeManifest, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
 import { pieceSizeFor } from '../../pieces/geometry.ts';
 
-export interface Hashed {
+export interface HashedManifest {
   /** The manifest's SHA-256, in hex. */
   readonly hash: string;
   readonly manifest: Uint8Array;
 }
 
-export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): Hashed {
+export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.length)): HashedManifest {
   const size = bytes.length;
   const pieceCount = Math.ceil(size / pieceSize);
   // A digest as a buffer is allocated outside the heap, which costs as much as hashing a small file.
@@ -21,9 +21,9 @@ export function hashBytes(bytes: Uint8Array, pieceSize = pieceSizeFor(bytes.leng
     rows.write(pieceCount === 1 ? sha1 : digest('sha1', piece, 'hex'), index * ROW_SIZE, 'hex');
     rows.write(digest('sha256', piece, 'hex'), index * ROW_SIZE + SHA1_SIZE, 'hex');
   }
-  return hashedFrom(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
+  return withManifestHash(encodeManifest({ size, pieceSize, pieceCount, sha1: Buffer.from(sha1, 'hex'), rows }));
 }
 
-export function hashedFrom(manifest: Uint8Array): Hashed {
+export function withManifestHash(manifest: Uint8Array): HashedManifest {
   return { hash: digest('sha256', manifest, 'hex'), manifest };
 }

@@ -2,7 +2,7 @@
 import { createHash, type Hash, hash } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 import { ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
-import { yieldToMain } from '../../../codec/system/process/processes.ts';
+import { lowerThreadPriority } from '../../../codec/system/process/processes.ts';
 import type { HashJob } from './hash-pool.ts';
 
 /** The running whole-file SHA-1 of each task. */
@@ -10,7 +10,7 @@ const wholes = new Map<number, Hash>();
 /** Both hashes of a piece that is larger than one chunk, by task. */
 const pieces = new Map<number, { sha1: Hash; sha256: Hash }>();
 
-yieldToMain();
+lowerThreadPriority();
 parentPort!.on('message', (job: HashJob) => parentPort!.postMessage(run(job)));
 
 function run(job: HashJob): Uint8Array | null {

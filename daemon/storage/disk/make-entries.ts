@@ -6,7 +6,7 @@ import { chmod } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Tree } from '../../../codec/content/tree.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { CAN_HOLD, rootOf } from '../../../codec/system/files/open-files.ts';
+import { HAS_PROC_FD, pathThroughFd } from '../../../codec/system/files/open-files.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
@@ -24,7 +24,7 @@ const BUFFER_SIZE = 1024 * 1024;
 /** Large files written at once. */
 const FILES_AT_ONCE = 4;
 
-export interface Placed {
+export interface PlannedEntry {
   /** Relative to the new directory. */
   readonly path: string;
   /** −1 for a directory. */
@@ -46,7 +46,7 @@ export interface BasisFiles {
   /** The basis is removed when the new directory gets its name. Only then may they share inodes. */
   readonly willBeRemoved: boolean;
   /** Returns the basis file with the same bytes, or null. */
-  matchOf(file: Placed): Promise<BasisFile | null>;
+  matchOf(file: PlannedEntry): Promise<BasisFile | null>;
   /** Reports whether this range is stored entirely in the part file, not by reference. */
   isAllInFile(position: number, size: number): boolean;
   /** Reads the content from the part file or the basis. */
@@ -57,16 +57,16 @@ export interface BasisFiles {
 export type HardLinked = ReadonlyMap<string, BigInt64Array>;
 
 /** The sources of the bytes: the part file and the basis. */
-export interface Origin {
+export interface ContentOrigin {
   readonly fd: number;
   readonly basisFiles: BasisFiles | null;
 }
 
-export interface MakeCall {
+export interface MakeEntriesOptions {
   /** Polled between writes. */
   readonly isCancelled: () => boolean;
   /** Called before this many bytes are written. @throws MtError DISK_FULL */
-  readonly requireRoom: (bytes: number) => Promise<void>;
+  readonly requireSpace: (bytes: number) => Promise<void>;
 }
 
 /**
@@ -77,12 +77,12 @@ export interface MakeCall {
  * @throws BasisChanged if the basis was modified meanwhile.
  */
 export async function makeEntries(
-  origin: Origin,
+  origin: ContentOrigin,
   staging: DirectoryHandle,
   { tree, position: begin, mode }: { tree: Tree; position: number; mode: number },
-  call: MakeCall,
+  call: MakeEntriesOptions,
 ): Promise<HardLinked> {
-  const [directories, files]: [Placed[], Placed[]] = [[], []];
+  const [directories, files]: [PlannedEntry[], PlannedEntry[]] = [[], []];
   let position = begin;
   for (const { path, kind, size } of tree.entries) {
     if (kind === 'directory') directories.push({ path, size: -1, position, mode: 0o777 });
@@ -94,8 +94,8 @@ export async function makeEntries(
   }
   const linked = origin.basisFiles ? await linkBasisFiles(origin.basisFiles, staging, files, mode) : new Map();
   const rest = files.filter(({ path }) => !linked.has(path));
-  await call.requireRoom(rest.reduce((sum, { size }) => sum + size, 0));
-  const isSmall = ({ size }: Placed) => size <= SMALL_SIZE_MAX;
+  await call.requireSpace(rest.reduce((sum, { size }) => sum + size, 0));
+  const isSmall = ({ size }: PlannedEntry) => size <= SMALL_SIZE_MAX;
   await writeSmall(origin, staging, rest.filter(isSmall), call);
   const large = rest.filter((file) => !isSmall(file));
   const buffers: Buffer[] = [];
@@ -114,12 +114,12 @@ export async function makeEntries(
 async function linkBasisFiles(
   basisFiles: BasisFiles,
   staging: DirectoryHandle,
-  files: readonly Placed[],
+  files: readonly PlannedEntry[],
   directoryMode: number,
 ): Promise<HardLinked> {
   const linked = new Map<string, BigInt64Array>();
   if (!basisFiles.willBeRemoved) return linked;
-  const pairs: { file: Placed; basisFile: BasisFile }[] = [];
+  const pairs: { file: PlannedEntry; basisFile: BasisFile }[] = [];
   for (const file of files) {
     const basisFile = file.size > 0 ? await basisFiles.matchOf(file) : null;
     if (basisFile) pairs.push({ file, basisFile });
@@ -147,17 +147,17 @@ async function linkBasisFiles(
 async function cloneBasisFile(
   basisFiles: BasisFiles | null,
   staging: DirectoryHandle,
-  file: Placed,
+  file: PlannedEntry,
   directoryMode: number,
 ): Promise<boolean> {
   const basisFile = await basisFiles?.matchOf(file);
-  if (!basisFiles || !basisFile || !CAN_HOLD) return false;
+  if (!basisFiles || !basisFile || !HAS_PROC_FD) return false;
   await using old = await basisFiles.root.openFile(basisFile.path, constants.O_RDONLY).catch(() => null);
   if (!old) return false;
   const path = `${staging.root}/${file.path}`;
   const { COPYFILE_EXCL, COPYFILE_FICLONE_FORCE } = constants;
   try {
-    await promisify(copyFile)(rootOf(old.fd, ''), path, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
+    await promisify(copyFile)(pathThroughFd(old.fd, ''), path, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
     const { ino, mtimeNs, size } = await old.stat({ bigint: true });
     const isSame = [ino, mtimeNs, size].every((value, i) => BigInt.asIntN(64, value) === basisFile.stats[i + 1]);
     if (!isSame) throw new BasisChanged(`${basisFile.path} was changed`);
@@ -171,12 +171,12 @@ async function cloneBasisFile(
 
 /** Writes small files in batches through the worker thread. The next batch is assembled while one is written. */
 async function writeSmall(
-  origin: Origin,
+  origin: ContentOrigin,
   staging: DirectoryHandle,
-  files: readonly Placed[],
-  { isCancelled }: MakeCall,
+  files: readonly PlannedEntry[],
+  { isCancelled }: MakeEntriesOptions,
 ): Promise<void> {
-  let batch: Placed[] = [];
+  let batch: PlannedEntry[] = [];
   let batchBytes = 0;
   let end = 0;
   let before: Promise<void> = Promise.resolve();
@@ -206,14 +206,14 @@ async function writeSmall(
  * Returns the part file's descriptor if the range is all in it, so that the thread reads it directly. Otherwise the
  * bytes.
  */
-async function bytesFor({ fd, basisFiles }: Origin, position: number, size: number): Promise<number | Uint8Array> {
+async function bytesFor({ fd, basisFiles }: ContentOrigin, position: number, size: number): Promise<number | Uint8Array> {
   if (!basisFiles || basisFiles.isAllInFile(position, size)) return fd;
   const bytes = new Uint8Array(size);
   await basisFiles.readAny(bytes, position);
   return bytes;
 }
 
-async function makeBatch(from: number | Uint8Array, staging: DirectoryHandle, files: readonly Placed[]): Promise<void> {
+async function makeBatch(from: number | Uint8Array, staging: DirectoryHandle, files: readonly PlannedEntry[]): Promise<void> {
   const paths = files.map(({ path }) => path);
   const sizes = new Float64Array(files.map(({ size }) => size));
   const modes = new Uint16Array(files.map(({ mode }) => mode));
@@ -229,9 +229,9 @@ function failure(error: unknown): never {
 }
 
 async function copyOut(
-  { fd, basisFiles }: Origin,
+  { fd, basisFiles }: ContentOrigin,
   staging: DirectoryHandle,
-  { file, buffer, isCancelled }: { file: Placed; buffer: Buffer; isCancelled: () => boolean },
+  { file, buffer, isCancelled }: { file: PlannedEntry; buffer: Buffer; isCancelled: () => boolean },
 ): Promise<void> {
   const { path, size, position, mode } = file;
   await using to = await staging.openFile(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, mode);

@@ -11,8 +11,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RUN_PIECES_MAX } from '../../../codec/limits.ts';
 import { JobThread } from '../../base/system/job-thread.ts';
-import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
-import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import { ASYNC_IO, type PieceIo } from './piece-io.ts';
+import { type HashAlgorithm, type PieceJobResult, type PieceJob, PieceJobs } from './piece-jobs.ts';
 import type { Slot, SlotPool } from './slots.ts';
 
 const MIB = 1024 * 1024;
@@ -30,19 +30,19 @@ const TAKEN_OVER_BYTES_MAX = 4 * MIB;
  */
 const MATCHES_MAX = 8;
 
-type OnAnswer = (answer: PieceAnswer) => void;
+type OnResult = (answer: PieceJobResult) => void;
 
 /** Runs jobs in order. */
 interface Lane {
   /** Prepares for jobs. */
   start(): void;
   /** Queues a job. @param io the I/O strategy on the main thread; asynchronous by default. */
-  post(job: PieceJob, onAnswer: OnAnswer, io?: PieceIo): void;
+  post(job: PieceJob, onResult: OnResult, io?: PieceIo): void;
   close(): Promise<void>;
 }
 
 /** A lane on the main thread. */
-class OwnLane implements Lane {
+class MainThreadLane implements Lane {
   readonly #jobs: PieceJobs;
   #last: Promise<void> = Promise.resolve();
   /**
@@ -57,11 +57,11 @@ class OwnLane implements Lane {
 
   start(): void {}
 
-  post(job: PieceJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
+  post(job: PieceJob, onResult: OnResult, io = ASYNC_IO): void {
     const run = async () => {
       // Synchronous reads of long ranges would starve the event loop.
       if (job.op === 'follow' && job.size > MIB) await nextTurn();
-      onAnswer(await this.#jobs.answer(job, io));
+      onResult(await this.#jobs.run(job, io));
     };
     const [next, other] = this.#verifying;
     if (job.op === 'verify') this.#verifying = [other, next.then(run)];
@@ -80,8 +80,8 @@ class OwnLane implements Lane {
 class ThreadLane implements Lane {
   readonly #memory: SharedArrayBuffer;
   readonly #onCrash: (error: Error) => void;
-  #thread: JobThread<PieceJob[], PieceAnswer[]> | null = null;
-  readonly #unposted: { readonly job: PieceJob; readonly onAnswer: OnAnswer }[] = [];
+  #thread: JobThread<PieceJob[], PieceJobResult[]> | null = null;
+  readonly #unposted: { readonly job: PieceJob; readonly onResult: OnResult }[] = [];
   #isClosed = false;
   /** The number of pending jobs. */
   jobCount = 0;
@@ -91,26 +91,26 @@ class ThreadLane implements Lane {
     this.#onCrash = onCrash;
   }
 
-  start(): JobThread<PieceJob[], PieceAnswer[]> {
+  start(): JobThread<PieceJob[], PieceJobResult[]> {
     this.#thread ??= new JobThread({ name: 'piece-worker', beside: import.meta.url, data: this.#memory });
     return this.#thread;
   }
 
-  post(job: PieceJob, onAnswer: OnAnswer): void {
+  post(job: PieceJob, onResult: OnResult): void {
     this.jobCount++;
-    if (this.#unposted.push({ job, onAnswer }) === 1) queueMicrotask(() => this.#postAll());
+    if (this.#unposted.push({ job, onResult }) === 1) queueMicrotask(() => this.#postAll());
   }
 
   #postAll(): void {
     while (this.#unposted.length > 0) {
       const some = this.#unposted.splice(0, RUN_PIECES_MAX);
-      const onAnswers = (answers: PieceAnswer[]): void => {
+      const onResults = (answers: PieceJobResult[]): void => {
         this.jobCount -= some.length;
-        for (const [i, { onAnswer }] of some.entries()) onAnswer(answers[i]!);
+        for (const [i, { onResult }] of some.entries()) onResult(answers[i]!);
       };
       this.start()
         .run(some.map(({ job }) => job))
-        .then(onAnswers, (error: Error) => this.#isClosed || this.#onCrash(error));
+        .then(onResults, (error: Error) => this.#isClosed || this.#onCrash(error));
     }
   }
 
@@ -131,7 +131,7 @@ export interface PieceTarget {
 }
 
 /** A running hash: the SHA-1 of a whole file, or the SHA-256 of a referenced piece. */
-export interface Follower {
+export interface RunningHash {
   readonly id: number;
   readonly algorithm: HashAlgorithm;
   readonly lane: Lane;
@@ -139,7 +139,7 @@ export interface Follower {
 /**
  * A piece's location: `position` and `size` in the file, in bytes, and the offset of its state byte in the resume map.
  */
-export interface PiecePlace {
+export interface PieceLocation {
   readonly position: number;
   readonly size: number;
   readonly mark: number;
@@ -148,7 +148,7 @@ export interface PiecePlace {
 export class PieceDisk {
   readonly #pool: SlotPool;
   readonly #own: Lane;
-  readonly #verifier: ThreadLane;
+  readonly #startPieceHash: ThreadLane;
   readonly #follower: Lane;
   #nextFollower = 1;
   /** The verifying thread's jobs that came from `match`. */
@@ -161,8 +161,8 @@ export class PieceDisk {
   /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
   constructor(pool: SlotPool, onCrash: (error: Error) => void) {
     this.#pool = pool;
-    this.#own = new OwnLane(pool.memory);
-    this.#verifier = new ThreadLane(pool.memory, onCrash);
+    this.#own = new MainThreadLane(pool.memory);
+    this.#startPieceHash = new ThreadLane(pool.memory, onCrash);
     this.#follower = new ThreadLane(pool.memory, onCrash);
   }
 
@@ -177,16 +177,16 @@ export class PieceDisk {
   }
 
   /** Hashes the piece in `slot`; when it matches, writes and marks it. */
-  verify(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, slot: Slot, onAnswer: OnAnswer): void {
+  verify(target: PieceTarget, place: PieceLocation, sha256: Uint8Array, slot: Slot, onResult: OnResult): void {
     const { fileBytes, fd, map, io } = target;
     const job = { op: 'verify', at: slot.offset, fd, map, ...place, sha256 } as const;
     const queued = (lane: Lane): number => this.#unverifiedBytes.get(lane) ?? 0;
-    const isTakenOver = queued(this.#verifier) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
+    const isTakenOver = queued(this.#startPieceHash) >= BEHIND_BYTES && queued(this.#own) < TAKEN_OVER_BYTES_MAX;
     const lane = isTakenOver ? this.#own : this.#verifierOf(fileBytes);
     this.#unverifiedBytes.set(lane, queued(lane) + place.size);
-    const onVerified: OnAnswer = (answer) => {
+    const onVerified: OnResult = (answer) => {
       this.#unverifiedBytes.set(lane, queued(lane) - place.size);
-      onAnswer(answer);
+      onResult(answer);
     };
     lane.post(job, this.#counted(place.size, onVerified), io);
   }
@@ -197,7 +197,7 @@ export class PieceDisk {
    * @returns null if no slot is free, or the thread is behind or works for a download, whose disk may hang.
    */
   match(bytes: Uint8Array, sha256: Uint8Array): Promise<boolean> | null {
-    if (this.#matchCount >= MATCHES_MAX || this.#verifier.jobCount > this.#matchCount) return null;
+    if (this.#matchCount >= MATCHES_MAX || this.#startPieceHash.jobCount > this.#matchCount) return null;
     const size = bytes.length;
     const slot = this.#pool.take(size);
     if (!slot) return null;
@@ -206,34 +206,34 @@ export class PieceDisk {
     this.#matchCount++;
     return new Promise((resolve) => {
       // A view would be posted with all of the manifest behind it.
-      this.#verifier.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
+      this.#startPieceHash.post({ op: 'match', at: slot.offset, size, sha256: Uint8Array.from(sha256) }, ({ ok }) => {
         this.#matchCount--;
-        this.#pool.give(slot);
+        this.#pool.release(slot);
         resolve(ok);
       });
     });
   }
 
   /** Writes part of a piece that is too large for a slot. Call `check` once all parts are written. */
-  write(target: PieceTarget, part: { position: number; size: number }, slot: Slot, onAnswer: OnAnswer): void {
+  write(target: PieceTarget, part: { position: number; size: number }, slot: Slot, onResult: OnResult): void {
     const job = { op: 'write', fd: target.fd, at: slot.offset, ...part } as const;
-    this.#verifierOf(target.fileBytes).post(job, this.#counted(part.size, onAnswer));
+    this.#verifierOf(target.fileBytes).post(job, this.#counted(part.size, onResult));
   }
 
   /** Hashes a piece that is in the file already, and marks it when it matches. */
-  check(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
+  check(target: PieceTarget, place: PieceLocation, sha256: Uint8Array, onResult: OnResult): void {
     const { fileBytes, fd, map } = target;
-    this.#verifierOf(fileBytes).post({ op: 'check', fd, map, ...place, sha256 }, onAnswer);
+    this.#verifierOf(fileBytes).post({ op: 'check', fd, map, ...place, sha256 }, onResult);
   }
 
   /** Hashes a piece that is in the file already, and marks nothing. */
-  compare(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
+  compare(target: PieceTarget, place: PieceLocation, sha256: Uint8Array, onResult: OnResult): void {
     const { fileBytes, fd } = target;
-    this.#verifierOf(fileBytes).post({ op: 'check', fd, map: null, ...place, sha256 }, onAnswer);
+    this.#verifierOf(fileBytes).post({ op: 'check', fd, map: null, ...place, sha256 }, onResult);
   }
 
   /** Starts the SHA-1 of a whole file of this size. @param isUpdate most of it comes from a basis. */
-  follower(fileBytes: number, isUpdate = false): Follower {
+  follower(fileBytes: number, isUpdate = false): RunningHash {
     const isFast = isUpdate && fileBytes > UPDATE_WITHOUT_THREAD_BYTES_MAX;
     const lane = isFast ? this.#follower : this.#followerOf(fileBytes);
     lane.start();
@@ -241,49 +241,49 @@ export class PieceDisk {
   }
 
   /** Starts a SHA-256 of one piece, on the thread that verifies files of this size. */
-  verifier(fileBytes: number): Follower {
+  startPieceHash(fileBytes: number): RunningHash {
     return { id: this.#nextFollower++, algorithm: 'sha256', lane: this.#verifierOf(fileBytes) };
   }
 
   /** Adds bytes from shared memory, which must stay unchanged until the job ends. */
-  add({ id, algorithm, lane }: Follower, bytes: Uint8Array): Promise<void> {
+  add({ id, algorithm, lane }: RunningHash, bytes: Uint8Array): Promise<void> {
     return new Promise((resolve) => lane.post({ op: 'add', follower: id, algorithm, bytes }, () => resolve()));
   }
 
   /** Adds the file's next bytes to its hash: from a slot, or read back from the file if that is null. */
-  follow(
-    { id, lane }: Follower,
+  extendHash(
+    { id, lane }: RunningHash,
     { io, ...part }: { fd: number; position: number; size: number; io?: PieceIo },
     slot: Slot | null,
-    onAnswer: OnAnswer,
+    onResult: OnResult,
   ): void {
     const job = { op: 'follow', follower: id, at: slot?.offset ?? null, ...part } as const;
     // Counted, so that receiving waits for the hash. A hash that fell behind would run alone after the last piece.
-    lane.post(job, this.#counted(slot ? part.size : 0, onAnswer), io);
+    lane.post(job, this.#counted(slot ? part.size : 0, onResult), io);
   }
 
   /** Computes the final digest, and releases the running hash. */
-  digest({ id, lane }: Follower, onAnswer: OnAnswer): void {
-    lane.post({ op: 'digest', follower: id }, onAnswer);
+  digest({ id, lane }: RunningHash, onResult: OnResult): void {
+    lane.post({ op: 'digest', follower: id }, onResult);
   }
 
   #verifierOf(fileBytes: number): Lane {
-    return fileBytes <= WITHOUT_THREAD_BYTES_MAX ? this.#own : this.#verifier;
+    return fileBytes <= WITHOUT_THREAD_BYTES_MAX ? this.#own : this.#startPieceHash;
   }
 
   #followerOf(fileBytes: number): Lane {
     return fileBytes <= ONE_THREAD_BYTES_MAX ? this.#own : this.#follower;
   }
 
-  #counted(bytes: number, onAnswer: OnAnswer): OnAnswer {
+  #counted(bytes: number, onResult: OnResult): OnResult {
     this.#backlogBytes += bytes;
     return (answer) => {
       this.#backlogBytes -= bytes;
-      onAnswer(answer);
+      onResult(answer);
     };
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#own.close(), this.#verifier.close(), this.#follower.close()]);
+    await Promise.all([this.#own.close(), this.#startPieceHash.close(), this.#follower.close()]);
   }
 }

@@ -8,13 +8,13 @@ import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import { isFailedFlush } from '../../../codec/system/files/durable.ts';
 import { attributesOf, type FileAttributes } from '../../base/system/attributes.ts';
-import { DirectoryHandle, openInPlace } from '../../base/system/directory-handle.ts';
+import { DirectoryHandle, openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { identityOf, sameFile } from '../../base/system/file-identity.ts';
-import type { PiecePlace, PieceTarget } from './piece-disk.ts';
-import { NOT_BLOCKING } from './piece-io.ts';
+import type { PieceLocation, PieceTarget } from './piece-disk.ts';
+import { ASYNC_IO } from './piece-io.ts';
 import type { ReferencedContent } from './referenced-content.ts';
-import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
+import { type DataFileIdentity, ResumeMap, type ResumeState } from './resume.ts';
 import { readTreeIndex } from './tree/tree-index.ts';
 import { TreeSource } from './tree/tree-source.ts';
 
@@ -31,7 +31,7 @@ export interface PieceFileContent {
 export class PieceFile {
   readonly content: PieceFileContent;
   /** The I/O strategy for pieces that are received and served. */
-  io = NOT_BLOCKING;
+  io = ASYNC_IO;
   /** Set if the caller waits for the last flush, which should then have little left to write. */
   writesBack = false;
   /** Called when a background flush has failed. The file must then be closed and opened again. */
@@ -94,7 +94,7 @@ export class PieceFile {
     const { manifest, manifestHash } = content;
     let handle: FileHandle | null = null;
     try {
-      handle = await openInPlace(partPath, constants.O_RDWR | flags, 0o666);
+      handle = await openWithoutSymlinks(partPath, constants.O_RDWR | flags, 0o666);
       const stat = await handle.stat({ bigint: true });
       if (!stat.isFile()) throw new MtError('PERMISSION', `"${partPath}" is in the way: it is not a regular file`);
       const { pieceCount } = manifest;
@@ -103,7 +103,7 @@ export class PieceFile {
     } catch (error) {
       await handle?.close();
       if (isMtError(error)) throw error;
-      throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? partIsGone(partPath) : fileError(error, partPath);
+      throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? partMissingError(partPath) : fileError(error, partPath);
     }
   }
 
@@ -134,14 +134,14 @@ export class PieceFile {
   ): Promise<PieceFile | null> {
     if (expected.tree) {
       const inode = followsSymlinks ? expected.inode : null;
-      const directory = await DirectoryHandle.again({ path, inode }).catch(nullOn());
+      const directory = await DirectoryHandle.reopen({ path, inode }).catch(nullOn());
       if (!directory) return null;
       if (!followsSymlinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
       return new PieceFile(content, directory.handle, null, new TreeSource(directory, readTreeIndex(expected.tree)));
     }
     // Does not follow a symlink, and does not block on a pipe that replaced the file.
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-    const handle = await (followsSymlinks ? open : openInPlace)(path, flags);
+    const handle = await (followsSymlinks ? open : openWithoutSymlinks)(path, flags);
     const stat = await handle.stat({ bigint: true });
     if (stat.isFile() && sameFile(identityOf(stat), expected)) return new PieceFile(content, handle, null);
     await handle.close();
@@ -159,7 +159,7 @@ export class PieceFile {
   }
 
   /** Returns a piece's position in the file and in the map. */
-  place(piece: number): PiecePlace {
+  locate(piece: number): PieceLocation {
     const { manifest } = this.content;
     const position = piece * manifest.pieceSize;
     const size = Math.min(manifest.pieceSize, manifest.size - position);
@@ -273,7 +273,7 @@ export class PieceFile {
 
   async #readOwn(into: Uint8Array, position: number): Promise<void> {
     for (let done = 0; done < into.length; ) {
-      const bytesRead = await NOT_BLOCKING.read(this.fd, into.subarray(done), into.length - done, position + done);
+      const bytesRead = await ASYNC_IO.read(this.fd, into.subarray(done), into.length - done, position + done);
       if (bytesRead === 0) throw new MtError('CLOSED', 'The file is shorter than it was');
       done += bytesRead;
     }
@@ -329,7 +329,7 @@ export class PieceFile {
 
   /** Records the file's current identity in the map. */
   async #note(): Promise<void> {
-    await this.#map?.note(ownerOf(await this.stat()));
+    await this.#map?.recordIdentity(ownerOf(await this.stat()));
   }
 
   #syncSoon(): void {
@@ -363,12 +363,12 @@ export class PieceFile {
   }
 }
 
-function ownerOf({ ino, mtimeNs }: BigIntStats): Owner {
+function ownerOf({ ino, mtimeNs }: BigIntStats): DataFileIdentity {
   return { inode: ino, mtimeNs };
 }
 
 /** Returns the error that pauses a download while its part file is missing. */
-export function partIsGone(path: string): MtError {
+export function partMissingError(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',
     withCause(

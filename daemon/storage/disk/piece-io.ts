@@ -1,7 +1,7 @@
 // I/O strategies for pieces: synchronous calls, Node's thread pool, or an adaptive choice between the two by measured
 // disk latency.
 import { read, readSync, write, writeSync } from 'node:fs';
-import { isLocal } from '../../base/system/local-disks.ts';
+import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
 
 const MIB = 1024 * 1024;
 /** An average call time above this means that calls block on the disk. Page cache hits take under a millisecond. */
@@ -25,14 +25,14 @@ export interface PieceIo {
   write(fd: number, bytes: Uint8Array, position: number): number | Promise<number>;
 }
 
-export const BLOCKING = {
+export const SYNC_IO = {
   // Small enough to stay in the CPU cache until it is hashed.
   readSize: MIB / 4,
   read: (fd, into, size, position) => readSync(fd, into, 0, size, position),
   write: (fd, bytes, position) => writeSync(fd, bytes, 0, bytes.length, position),
 } satisfies PieceIo;
 
-export const NOT_BLOCKING: PieceIo = {
+export const ASYNC_IO: PieceIo = {
   // Each read waits for a turn of a busy event loop. With 1 MiB, the whole-file SHA-1 finished 250 ms after the last
   // piece.
   readSize: 4 * MIB,
@@ -50,7 +50,7 @@ export const NOT_BLOCKING: PieceIo = {
  * Synchronous calls for as long as they are fast, for a file on a local disk. Pieces mostly pass through the page
  * cache, which costs less than a round trip to a thread.
  */
-export class BlockingWhileQuick implements PieceIo {
+export class AdaptiveIo implements PieceIo {
   readonly #now: () => number;
   #averageMs = 0;
   #pausedUntilMs = 0;
@@ -62,7 +62,7 @@ export class BlockingWhileQuick implements PieceIo {
   }
 
   get readSize(): number {
-    return (this.#now() < this.#pausedUntilMs ? NOT_BLOCKING : BLOCKING).readSize;
+    return (this.#now() < this.#pausedUntilMs ? ASYNC_IO : SYNC_IO).readSize;
   }
 
   read(fd: number, into: Uint8Array, size: number, position: number): number | Promise<number> {
@@ -71,7 +71,7 @@ export class BlockingWhileQuick implements PieceIo {
       this.#readAtMs = nowMs;
       return this.#call((io) => io.read(fd, into, size, position));
     }
-    return Promise.resolve(NOT_BLOCKING.read(fd, into, size, position)).finally(() => {
+    return Promise.resolve(ASYNC_IO.read(fd, into, size, position)).finally(() => {
       this.#readAtMs = this.#now();
     });
   }
@@ -82,9 +82,9 @@ export class BlockingWhileQuick implements PieceIo {
 
   #call(work: (io: PieceIo) => number | Promise<number>): number | Promise<number> {
     const beganMs = this.#now();
-    if (beganMs < this.#pausedUntilMs) return work(NOT_BLOCKING);
+    if (beganMs < this.#pausedUntilMs) return work(ASYNC_IO);
     try {
-      return work(BLOCKING);
+      return work(SYNC_IO);
     } finally {
       const tookMs = this.#now() - beganMs;
       this.#averageMs += (tookMs - this.#averageMs) / AVERAGED_CALLS;
@@ -101,5 +101,5 @@ export class BlockingWhileQuick implements PieceIo {
  * thread.
  */
 export async function pieceIoFor(path: string): Promise<PieceIo> {
-  return (await isLocal(path)) ? new BlockingWhileQuick() : NOT_BLOCKING;
+  return (await isOnLocalFileSystem(path)) ? new AdaptiveIo() : ASYNC_IO;
 }

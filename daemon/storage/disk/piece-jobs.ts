@@ -38,7 +38,7 @@ export type PieceJob =
 export type HashAlgorithm = 'sha1' | 'sha256';
 
 /** A job's result. `ok` false without an error means that the hash did not match, or the file was too short. */
-export interface PieceAnswer {
+export interface PieceJobResult {
   ok: boolean;
   digest?: Uint8Array;
   error?: { code: string; message: string };
@@ -56,7 +56,7 @@ export class PieceJobs {
   }
 
   /** Runs a job. Never throws: disk errors go into the result. */
-  async answer(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
+  async run(job: PieceJob, io: PieceIo): Promise<PieceJobResult> {
     try {
       return await this.#perform(job, io);
     } catch (error) {
@@ -65,7 +65,7 @@ export class PieceJobs {
     }
   }
 
-  async #perform(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
+  async #perform(job: PieceJob, io: PieceIo): Promise<PieceJobResult> {
     switch (job.op) {
       case 'verify': {
         const bytes = this.#memory.subarray(job.at, job.at + job.size);

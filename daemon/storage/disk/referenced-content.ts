@@ -1,6 +1,6 @@
 // Lets a download read unchanged pieces from the old local copy (its basis) instead of copying them. Updating a large
 // directory thus writes, and needs space for, only what changed.
-import type { Follower, PieceDisk } from './piece-disk.ts';
+import type { RunningHash, PieceDisk } from './piece-disk.ts';
 
 /** The size of one read and one hash job. */
 const CHUNK_SIZE = 1024 * 1024;
@@ -29,7 +29,7 @@ export class ReadHasher {
 
   /** Reads a range, and adds it to a running hash. @throws what `read` throws. */
   async add(
-    follower: Follower,
+    follower: RunningHash,
     { position, size }: { position: number; size: number },
     read: (into: Uint8Array, position: number) => Promise<void>,
   ): Promise<void> {

@@ -40,7 +40,7 @@ export interface ResumeState {
 }
 
 /** The identity of the data file when the map was last written. */
-export interface Owner {
+export interface DataFileIdentity {
   readonly inode: bigint;
   readonly mtimeNs: bigint;
 }
@@ -50,7 +50,7 @@ export interface Owner {
  * is hashed again.
  * @param boot the current boot id.
  */
-export function readMap(
+export function readResumeMap(
   bytes: Buffer,
   content: { manifestHash: Uint8Array; pieceCount: number },
   boot: Buffer,
@@ -91,10 +91,10 @@ function hasMapSize(size: number, pieceCount: number): boolean {
  * Returns the verified pieces that must be hashed again, because the file that was found may be a different file.
  * @param bytes the map's content.
  */
-export function doubtful(bytes: Buffer, verified: readonly number[], found: Owner): number[] {
+export function doubtful(bytes: Buffer, verified: readonly number[], found: DataFileIdentity): number[] {
   const end = bytes.length - OWNER_SIZE;
-  const isTold = verified.length > 0 && bytes.readUInt32BE(8) === end - MAP_HEADER_SIZE;
-  if (!isTold || bytes.readBigUInt64BE(end) !== BigInt.asUintN(64, found.inode)) return [...verified];
+  const hasTrailer = verified.length > 0 && bytes.readUInt32BE(8) === end - MAP_HEADER_SIZE;
+  if (!hasTrailer || bytes.readBigUInt64BE(end) !== BigInt.asUintN(64, found.inode)) return [...verified];
   if (bytes.readBigInt64BE(end + 8) === BigInt.asIntN(64, found.mtimeNs)) return [];
   // Modified since, probably by us before a kill -9. Then it has the latest pieces, which an older copy would lack.
   const latest = verified.filter((piece) => bytes[MAP_HEADER_SIZE + piece] === WRITTEN);
@@ -111,14 +111,14 @@ export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Ui
   const referenced = [...bytes.subarray(MAP_HEADER_SIZE, MAP_HEADER_SIZE + pieceCount).keys()].filter(
     (piece) => bytes[MAP_HEADER_SIZE + piece] === REFERENCED,
   );
-  return [...readMap(bytes, content, bootId()).verified, ...referenced].reduce(
+  return [...readResumeMap(bytes, content, bootId()).verified, ...referenced].reduce(
     (sum, piece) => sum + Math.min(pieceSize, size - piece * pieceSize),
     0,
   );
 }
 
 /** Encodes a map in which only the `verified` pieces are marked. */
-export function encodeMap(
+export function encodeResumeMap(
   content: { manifestHash: Uint8Array; pieceCount: number },
   verified: readonly number[],
   boot: Buffer,
@@ -135,9 +135,9 @@ export function encodeMap(
 
 /** Marks as missing the pieces of a map that are not durable. After a failed flush they must be written again. */
 export async function dropUnflushed(map: FileHandle, pieceCount: number): Promise<void> {
-  const marks = Buffer.alloc(pieceCount);
-  await map.read(marks, 0, pieceCount, MAP_HEADER_SIZE);
-  const durable = marks.map((mark) => (mark === WRITTEN ? MISSING : mark));
+  const states = Buffer.alloc(pieceCount);
+  await map.read(states, 0, pieceCount, MAP_HEADER_SIZE);
+  const durable = states.map((mark) => (mark === WRITTEN ? MISSING : mark));
   await map.write(durable, 0, pieceCount, MAP_HEADER_SIZE);
 }
 
@@ -164,7 +164,7 @@ export class ResumeMap {
   static async open(
     path: string,
     content: { manifestHash: Uint8Array; pieceCount: number },
-    owner: Owner,
+    owner: DataFileIdentity,
   ): Promise<{ map: ResumeMap; state: ResumeState; doubtful: number[] }> {
     const { O_RDWR, O_CREAT, O_NOFOLLOW } = constants;
     const file = await open(path, O_RDWR | O_CREAT | O_NOFOLLOW, 0o600);
@@ -172,7 +172,7 @@ export class ResumeMap {
       const { size } = await file.stat();
       const bytes = Buffer.alloc(hasMapSize(size, content.pieceCount) ? size : 0);
       await file.read(bytes, 0, bytes.length, 0);
-      const state = readMap(bytes, content, bootId());
+      const state = readResumeMap(bytes, content, bootId());
       return { map: new ResumeMap(file, content, bytes), state, doubtful: doubtful(bytes, state.verified, owner) };
     } catch (error) {
       await file.close();
@@ -181,8 +181,8 @@ export class ResumeMap {
   }
 
   /** Binds the map to this file, and keeps only these of its verified pieces. */
-  async begin(verified: readonly number[], owner: Owner): Promise<void> {
-    const fresh = encodeMap(this.#content, [], bootId());
+  async begin(verified: readonly number[], owner: DataFileIdentity): Promise<void> {
+    const fresh = encodeResumeMap(this.#content, [], bootId());
     // Pieces written in this boot keep their state, since they may still be unsynced.
     for (const piece of verified) fresh[MAP_HEADER_SIZE + piece] = this.#found[MAP_HEADER_SIZE + piece]!;
     this.#unsynced = verified.filter((piece) => fresh[MAP_HEADER_SIZE + piece] === WRITTEN);
@@ -192,7 +192,7 @@ export class ResumeMap {
   }
 
   /** Records the data file's identity, after all marked pieces were written. */
-  async note(owner: Owner): Promise<void> {
+  async recordIdentity(owner: DataFileIdentity): Promise<void> {
     await this.#file.write(encodeOwner(owner), 0, OWNER_SIZE, MAP_HEADER_SIZE + this.#content.pieceCount);
   }
 
@@ -207,9 +207,9 @@ export class ResumeMap {
 
   /** Returns the pieces that are marked as written or durable. */
   async marked(): Promise<number[]> {
-    const marks = Buffer.alloc(this.#content.pieceCount);
-    await this.#file.read(marks, 0, marks.length, MAP_HEADER_SIZE);
-    return [...marks.keys()].filter((piece) => marks[piece] !== MISSING && marks[piece] !== REFERENCED);
+    const states = Buffer.alloc(this.#content.pieceCount);
+    await this.#file.read(states, 0, states.length, MAP_HEADER_SIZE);
+    return [...states.keys()].filter((piece) => states[piece] !== MISSING && states[piece] !== REFERENCED);
   }
 
   /** Marks pieces whose bytes are in the basis. */
@@ -273,7 +273,7 @@ export class ResumeMap {
   }
 }
 
-function encodeOwner({ inode, mtimeNs }: Owner): Buffer {
+function encodeOwner({ inode, mtimeNs }: DataFileIdentity): Buffer {
   const bytes = Buffer.alloc(OWNER_SIZE);
   bytes.writeBigUInt64BE(BigInt.asUintN(64, inode));
   bytes.writeBigInt64BE(BigInt.asIntN(64, mtimeNs), 8);

@@ -66,7 +66,7 @@ export class SlotPool {
     return { offset, size: partSize, bytes: Buffer.from(this.memory, offset, partSize) };
   }
 
-  give(slot: Slot): void {
+  release(slot: Slot): void {
     const slab = this.#slabs[Math.floor(slot.offset / SLOT_SIZE_MAX)]!;
     assert.equal(slab.partSize, slot.size, 'a slot goes back where it came from');
     assert(!slab.free.includes(slot.offset), 'a slot goes back once');

@@ -7,12 +7,12 @@ import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeTree, type Tree } from '../../../codec/content/tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { FOR_SYNC, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../../codec/system/files/durable.ts';
+import { FSYNC_OPEN_FLAGS, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../../codec/system/files/durable.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
-import { type BasisFiles, type HardLinked, type MakeCall, makeEntries, readFully } from './make-entries.ts';
+import { type BasisFiles, type HardLinked, type MakeEntriesOptions, makeEntries, readFully } from './make-entries.ts';
 import { BasisChanged } from './referenced-content.ts';
 import { encodeTreeIndex } from './tree/tree-index.ts';
 import { runTreeJob, STATS_LENGTH, statAll } from './tree/tree-thread.ts';
@@ -28,7 +28,7 @@ export interface PackedTree {
  * Reads the tree document of a packed content.
  * @throws MtError PROTOCOL if the publisher's document is invalid or does not describe this content.
  */
-export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<{ document: Uint8Array; tree: Tree }> {
+export async function readTreeDocument({ fd, size, treeSize }: PackedTree): Promise<{ document: Uint8Array; tree: Tree }> {
   const document = Buffer.alloc(treeSize);
   await readFully(fd, document, 0);
   const tree = decodeTree(document);
@@ -37,7 +37,7 @@ export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<
 }
 
 /** An unpacked directory that is not yet renamed into place. */
-export interface Unpacked {
+export interface UnpackedTree {
   /** The index of its files (tree-index.ts), encoded. */
   readonly index: Uint8Array;
   /** The files that are hard-linked with the basis, and their stat rows (tree-thread.ts) at the end of unpacking. */
@@ -48,7 +48,7 @@ export interface Unpacked {
 const IS_ANOTHER: ReadonlySet<string> = new Set(['CHANGED', 'ENOTEMPTY', 'ENOTDIR', 'ELOOP']);
 
 /** The location of the hidden directory that is being unpacked. */
-export interface Staging {
+export interface UnpackDirectory {
   readonly parent: DirectoryHandle;
   readonly name: string;
   /** The inode of the directory that an earlier attempt created, or null. */
@@ -60,16 +60,16 @@ export interface Staging {
  * @param basisFiles the basis, which supplies the bytes that are not in `packed`.
  * @param call `onMade` receives the directory's inode while it is still empty.
  * @returns null if cancelled.
- * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; BasisChanged if the basis was modified
+ * @throws MtError PROTOCOL as `readTreeDocument`; DISK_FULL, PERMISSION …; BasisChanged if the basis was modified
  * meanwhile.
  */
 export async function unpackTree(
   packed: PackedTree,
   basisFiles: BasisFiles | null,
-  staging: Staging,
-  call: MakeCall & { readonly onMade: (inode: bigint) => void },
-): Promise<Unpacked | null> {
-  const { tree, document } = await readDocument(packed);
+  staging: UnpackDirectory,
+  call: MakeEntriesOptions & { readonly onMade: (inode: bigint) => void },
+): Promise<UnpackedTree | null> {
+  const { tree, document } = await readTreeDocument(packed);
   const { parent, name } = staging;
   let made: DirectoryHandle | null = null;
   try {
@@ -100,7 +100,7 @@ export async function unpackTree(
  * @returns whether any file was kept.
  * @throws MtError DESTINATION_EXISTS if the name belongs to another directory.
  */
-export async function removeStaging(staging: Staging, since: bigint | null = null): Promise<boolean> {
+export async function removeStaging(staging: UnpackDirectory, since: bigint | null = null): Promise<boolean> {
   const { parent, name, inode } = staging;
   try {
     if (inode !== null) return (await runTreeJob(parent, { op: 'remove', directory: name, inode, since })).isLeft!;
@@ -112,7 +112,7 @@ export async function removeStaging(staging: Staging, since: bigint | null = nul
   return false;
 }
 
-function inTheWay({ parent, name }: Staging): MtError {
+function inTheWay({ parent, name }: UnpackDirectory): MtError {
   const path = join(parent.path, name);
   return new MtError(
     'DESTINATION_EXISTS',
@@ -125,7 +125,7 @@ function inTheWay({ parent, name }: Staging): MtError {
  * Renames the finished directory to its final name.
  * @throws MtError DESTINATION_EXISTS: it never replaces or merges, even with --force.
  */
-export async function moveTreeIntoPlace(staging: Staging, finalName: string): Promise<void> {
+export async function moveTreeIntoPlace(staging: UnpackDirectory, finalName: string): Promise<void> {
   const { parent, name, inode } = staging;
   const destination = join(parent.path, finalName);
   const found = await lstat(parent.at(name), { bigint: true }).catch(() => null);
@@ -141,7 +141,7 @@ export async function moveTreeIntoPlace(staging: Staging, finalName: string): Pr
 }
 
 /** Checks that nothing exists at the destination. @throws MtError DESTINATION_EXISTS */
-export async function requireFree(destination: string): Promise<void> {
+export async function requireFreeDestination(destination: string): Promise<void> {
   if (await lstat(destination).catch(() => null)) throw treeDestinationExists(destination);
 }
 
@@ -179,7 +179,7 @@ function indexOf(document: Uint8Array, paths: readonly string[], stats: BigInt64
  * Indexes the unpacked directory, and checks its hard-linked files.
  * @throws BasisChanged if one was written to after hard-linking.
  */
-async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: HardLinked): Promise<Unpacked> {
+async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: HardLinked): Promise<UnpackedTree> {
   const paths = filesIn(document);
   const stats = await statAll(root, paths);
   const shared = { paths: [] as string[], stats: new BigInt64Array(linked.size * STATS_LENGTH) };
@@ -200,7 +200,7 @@ async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: 
  * Rechecks the files that are hard-linked with the basis, right before the directory is renamed.
  * @throws BasisChanged when somebody wrote to one of them.
  */
-export async function requireSameHardLinks({ parent, name }: Staging, { linked }: Unpacked): Promise<void> {
+export async function requireSameHardLinks({ parent, name }: UnpackDirectory, { linked }: UnpackedTree): Promise<void> {
   if (linked.paths.length === 0) return;
   const root = await parent.enter(name);
   const stats = await statAll(root, linked.paths)
@@ -222,12 +222,12 @@ async function syncEach(root: DirectoryHandle, tree: Tree): Promise<void> {
   const paths = tree.entries.filter(({ kind }) => HAS_DIRECTORY_SYNC || kind !== 'directory').map(({ path }) => path);
   if (HAS_DIRECTORY_SYNC) paths.push('.');
   await forEachConcurrently(paths, 2, async (path) => {
-    const handle = await root.openFile(path, FOR_SYNC);
+    const handle = await root.openFile(path, FSYNC_OPEN_FLAGS);
     await handle.sync().finally(() => handle.close());
   });
 }
 
 /** Returns a free name for a damaged directory, which is moved aside and never deleted. */
-export function asideName(): string {
+export function damagedDirectoryName(): string {
   return `.damaged-${randomBytes(6).toString('hex')}`;
 }

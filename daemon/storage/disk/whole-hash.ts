@@ -3,7 +3,7 @@
 //
 //   pieces   # # # # . # # .        next = 4: pieces 5 and 6 wait on the disk until 4 is verified
 import assert from 'node:assert';
-import type { Follower, PieceDisk } from './piece-disk.ts';
+import type { RunningHash, PieceDisk } from './piece-disk.ts';
 import type { PieceFile } from './piece-file.ts';
 import { ReadHasher } from './referenced-content.ts';
 import type { Slot } from './slots.ts';
@@ -16,7 +16,7 @@ export const SLOTS_HELD_MAX = 32;
 export class WholeHash {
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;
-  readonly #follower: Follower;
+  readonly #follower: RunningHash;
   readonly #verified: Uint8Array;
   /** Created with the first referenced piece. */
   #referenceHasher: ReadHasher | null = null;
@@ -51,8 +51,8 @@ export class WholeHash {
     } else {
       this.#next++;
       this.#slotsHeld++;
-      const { position, size } = this.#file.place(piece);
-      this.#disk.follow(this.#follower, { fd: this.#file.fd, position, size }, slot, () => {
+      const { position, size } = this.#file.locate(piece);
+      this.#disk.extendHash(this.#follower, { fd: this.#file.fd, position, size }, slot, () => {
         this.#slotsHeld--;
         done();
         this.#readOn();
@@ -87,7 +87,7 @@ export class WholeHash {
   /** Reads back and hashes the verified pieces from `next` on, one contiguous run at a time. */
   #readOn(): void {
     if (!this.#isReading && !this.#isBroken && this.#slotsHeld < SLOTS_HELD_MAX && this.#isStretchDue()) {
-      const { position } = this.#file.place(this.#next);
+      const { position } = this.#file.locate(this.#next);
       const isReferenced = this.#file.isReferenced(this.#next);
       let size = 0;
       while (
@@ -95,7 +95,7 @@ export class WholeHash {
         this.#file.isReferenced(this.#next) === isReferenced &&
         size < READ_BACK_SIZE_MAX
       ) {
-        size += this.#file.place(this.#next).size;
+        size += this.#file.locate(this.#next).size;
         this.#next++;
       }
       this.#isReading = true;
@@ -109,7 +109,7 @@ export class WholeHash {
       };
       const { fd, io } = this.#file;
       if (isReferenced) this.#readReferenced({ position, size }, onRead);
-      else this.#disk.follow(this.#follower, { fd, io, position, size }, null, ({ ok }) => onRead(ok));
+      else this.#disk.extendHash(this.#follower, { fd, io, position, size }, null, ({ ok }) => onRead(ok));
     }
     const wake = this.#onEnd;
     this.#onEnd = null;

@@ -12,7 +12,7 @@ import { TREE_ENTRIES_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import { type IndexedFile, readTreeIndex } from '../disk/tree/tree-index.ts';
-import type { Holder, LocalCopy, Place } from './holder.ts';
+import type { Holder, LocalCopy, HashedFile } from './holder.ts';
 import { readRange } from './read-range.ts';
 
 /** The maximum number of files read for one content. Those whose path fits its name come first. */
@@ -20,7 +20,7 @@ const CANDIDATES_MAX = 64;
 /** Every download searches, so the indexes stay in memory while downloads follow each other. */
 const INDEXES = { maxSize: 4 * TREE_ENTRIES_MAX, ttl: 30_000, ttlAutopurge: true, updateAgeOnGet: true };
 
-interface Member extends Place {
+interface Member extends HashedFile {
   /** In the bundle's index. */
   readonly file: IndexedFile;
 }

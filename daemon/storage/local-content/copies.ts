@@ -8,12 +8,12 @@ import { sameFile } from '../../base/system/file-identity.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { BundleSearch } from './bundle-search.ts';
-import type { Claim, ContentKey, Holder, LocalCopy, Place, Purpose } from './holder.ts';
+import type { CopyClaim, ContentKey, Holder, LocalCopy, HashedFile, CopyPurpose } from './holder.ts';
 
 /** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
 const TRIED_MAX = 8;
 
-export class Copies {
+export class LocalCopies {
   /** Searches inside bundles, for this user only and never for peers. */
   readonly inBundles: BundleSearch;
   readonly #holders: readonly Holder[];
@@ -24,7 +24,7 @@ export class Copies {
   }
 
   /** Yields every copy, without touching the disk. Those with corrupt pieces come last. */
-  *find(content: ContentKey, purpose: Purpose): Generator<LocalCopy, undefined> {
+  *find(content: ContentKey, purpose: CopyPurpose): Generator<LocalCopy, undefined> {
     const damaged: LocalCopy[] = [];
     for (const holder of this.#holders) {
       for (const copy of holder.find(content, purpose)) {
@@ -35,7 +35,7 @@ export class Copies {
     yield* damaged;
   }
 
-  has(content: ContentKey, purpose: Purpose): boolean {
+  has(content: ContentKey, purpose: CopyPurpose): boolean {
     return this.find(content, purpose).next().done === false;
   }
 
@@ -43,7 +43,7 @@ export class Copies {
    * Returns the present record of a file, which may have been renamed or have changed its holder. null once it is no
    * longer offered.
    */
-  current(content: ContentKey, purpose: Purpose, place: Place): LocalCopy | null {
+  current(content: ContentKey, purpose: CopyPurpose, place: HashedFile): LocalCopy | null {
     for (const copy of this.find(content, purpose)) if (sameFile(copy, place)) return copy;
     return null;
   }
@@ -72,7 +72,7 @@ export class Copies {
    * Opens the copies that are unchanged, one at a time, and reports the others. The caller closes each file that it takes.
    * @throws MtError OVERLOADED if the disk or the system refuses at the moment.
    */
-  async *open(content: ContentKey, purpose: Purpose): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
+  async *open(content: ContentKey, purpose: CopyPurpose): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
     let count = 0;
     for (const found of this.find(content, purpose)) {
       for (let copy: LocalCopy | null = found; copy; ) {
@@ -92,7 +92,7 @@ export class Copies {
   }
 
   /** Reports for each claim whether a holder has the copy now, as fresh proof for another daemon. */
-  confirm(groupId: string, claims: readonly Claim[]): boolean[] {
+  confirm(groupId: string, claims: readonly CopyClaim[]): boolean[] {
     const answers = this.#holders.map((holder) => holder.confirm?.(groupId, claims));
     return claims.map((_, index) => answers.some((answer) => answer?.[index] === true));
   }

@@ -3,7 +3,7 @@
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 
 /** Who gets the bytes: this daemon's user, or another daemon. */
-export type Purpose = 'own' | 'peer';
+export type CopyPurpose = 'own' | 'peer';
 
 export interface ContentKey {
   readonly groupId: string;
@@ -15,7 +15,7 @@ export interface ContentKey {
 }
 
 /** A file or directory on this disk, as it was when it was hashed. */
-export interface Place extends FileIdentity {
+export interface HashedFile extends FileIdentity {
   /** Absolute. */
   readonly path: string;
   /** A directory's index (disk/tree/tree-index.ts). */
@@ -24,7 +24,7 @@ export interface Place extends FileIdentity {
   readonly fileName?: string;
 }
 
-export interface LocalCopy extends Place {
+export interface LocalCopy extends HashedFile {
   /** `path` as a root without symlinks, and the names below it with `/` between them. null if `path` may have symlinks. */
   readonly within: { readonly root: string; readonly relative: string } | null;
   /** A bitfield of the pieces that a scrub found corrupt. */
@@ -38,7 +38,7 @@ export interface LocalCopy extends Place {
 /**
  * A copy that a daemon is requested to confirm. A file of another name does not count, because its user may edit it.
  */
-export interface Claim {
+export interface CopyClaim {
   /** Manifest hash, in hex. */
   readonly hash: string;
   /** The daemon must have the content at this path, or in its archive. null: anywhere. */
@@ -50,12 +50,12 @@ export interface Holder {
    * Returns the places that had the content when last seen, best first. Synchronous and lazy, since a batch calls it
    * for each file.
    */
-  find(content: ContentKey, purpose: Purpose): Iterable<LocalCopy>;
+  find(content: ContentKey, purpose: CopyPurpose): Iterable<LocalCopy>;
   /** Returns the group's directories that were shared as one item, for this user. */
-  bundles?(groupId: string): Iterable<Place>;
+  bundles?(groupId: string): Iterable<HashedFile>;
   /**
    * Reports whether the disk has each copy now (fresh proof). Another computer deletes its own copy on this result, so
    * only a holder that has undertaken to keep the group's files has this method.
    */
-  confirm?(groupId: string, claims: readonly Claim[]): boolean[];
+  confirm?(groupId: string, claims: readonly CopyClaim[]): boolean[];
 }

@@ -1,9 +1,9 @@
 // Builds the results and errors that callers of a download receive.
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import type { DownloadAnswer } from '../../network/flow/ports.ts';
+import type { DownloadResult } from '../../network/flow/ports.ts';
 import type { Download } from './download.ts';
 
-export function beingDownloaded(destination: string): MtError {
+export function destinationBusyError(destination: string): MtError {
   return new MtError(
     'DESTINATION_EXISTS',
     `Another file is being downloaded to "${destination}" already`,
@@ -11,7 +11,7 @@ export function beingDownloaded(destination: string): MtError {
   );
 }
 
-export function answerOf({ record, manifest }: Download, warning: string | null): DownloadAnswer {
+export function downloadResultOf({ record, manifest }: Download, warning: string | null): DownloadResult {
   return {
     group_id: record.groupId,
     file_name: record.fileName,

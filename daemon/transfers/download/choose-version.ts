@@ -3,16 +3,16 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStanding } from '../../network/flow/ports.ts';
+import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStatus } from '../../network/flow/ports.ts';
 import type { ServableShare } from '../../storage/database/share-store.ts';
-import { callOptions, type Found, locate } from '../fetch/locating.ts';
+import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';
 
-export interface Choice {
+export interface VersionChoice {
   /** The located version; null if the trackers did not have to be queried. */
-  readonly wanted: Found | null;
-  readonly standing: VersionStanding;
+  readonly wanted: LocatedContent | null;
+  readonly standing: VersionStatus;
   /** Whether this daemon may have it already. */
   readonly isHere: boolean;
   /** A local earlier version, which the wanted one may replace. */
@@ -24,20 +24,20 @@ export async function chooseVersion(
   ports: Pick<DataPlanePorts, 'shares' | 'trackers'>,
   file: FileRef,
   { version, timeout_ms }: DownloadRequest,
-): Promise<Choice> {
+): Promise<VersionChoice> {
   const { shares, trackers } = ports;
   const copy = shares.copyOf(file);
-  const asked = version ?? null;
+  const requested = version ?? null;
   // Requested in parallel even if it turns out unneeded, to save a round trip.
   const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), callOptions(timeout_ms));
   wasVersion?.catch(() => {});
   // The local copy may be an earlier version. Only the trackers know.
-  const locating = copy || asked !== null ? locate(trackers, file, timeout_ms) : null;
+  const locating = copy || requested !== null ? locate(trackers, file, timeout_ms) : null;
   // A removed file may still be fetched by version.
-  const newest = await (asked === null ? locating : locating!.catch(nullOn('NO_SUCH_FILE')));
-  const isRemoved = newest === null && asked !== null;
-  const isEarlier = isRemoved || (newest !== null && asked !== null && asked !== (newest.located.file.version ?? 1));
-  const wanted = isEarlier ? await locate(trackers, { ...file, version: asked }, timeout_ms) : newest;
+  const newest = await (requested === null ? locating : locating!.catch(nullOn('NO_SUCH_FILE')));
+  const isRemoved = newest === null && requested !== null;
+  const isEarlier = isRemoved || (newest !== null && requested !== null && requested !== (newest.located.file.version ?? 1));
+  const wanted = isEarlier ? await locate(trackers, { ...file, version: requested }, timeout_ms) : newest;
   const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
   const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));
   const earlier = isUpdate

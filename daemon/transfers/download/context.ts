@@ -1,11 +1,11 @@
 // The dependencies that the modules of a user's download share.
 
 import type { DataPlanePorts } from '../../network/flow/ports.ts';
-import type { DownloadRecord, DownloadStore } from '../../storage/database/download-store.ts';
+import type { DownloadRecord, DownloadTable } from '../../storage/database/download-store.ts';
 import type { OpenContext } from '../fetch/context.ts';
 
 export interface DownloadContext extends OpenContext {
   readonly ports: DataPlanePorts;
-  readonly store: DownloadStore;
+  readonly table: DownloadTable;
   readonly mapPath: (record: DownloadRecord) => string;
 }

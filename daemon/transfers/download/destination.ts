@@ -8,7 +8,7 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import { failAt, fileError } from '../../base/system/disk-error.ts';
+import { rethrowAsFileError, fileError } from '../../base/system/disk-error.ts';
 
 /** Where the finished file goes. */
 export interface Destination {
@@ -33,17 +33,17 @@ export interface EarlierCopy {
  * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
  */
 export async function resolveDestination(
-  asked: string,
+  typed: string,
   fileName: string,
   force: boolean,
   earlier: EarlierCopy | null = null,
 ): Promise<Destination> {
-  if (/[/\\]$/.test(asked)) await makeDirectory(asked);
-  const found = await statOrNull(asked, stat);
+  if (/[/\\]$/.test(typed)) await makeDirectory(typed);
+  const found = await statOrNull(typed, stat);
   // If the typed path names the earlier copy of a directory, it is the destination itself, not its parent.
-  const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
-  const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
-  const directory = await DirectoryHandle.named(dirname(path)).catch(failAt(path));
+  const isNamed = earlier !== null && found !== null && (await realpath(typed)) === earlier.path;
+  const path = found?.isDirectory() && !isNamed ? join(typed, lastNameOf(fileName)) : typed;
+  const directory = await DirectoryHandle.openUserPath(dirname(path)).catch(rethrowAsFileError(path));
   const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
   try {
     await requireUsable(destination, force, earlier);
@@ -55,12 +55,12 @@ export async function resolveDestination(
 }
 
 /** Reports whether the path that the user typed leads to this destination, which may hold an earlier version. */
-export async function leadsTo(
-  asked: string,
+export async function resolvesToDestination(
+  typed: string,
   { fileName, destination }: { readonly fileName: string; readonly destination: string },
 ): Promise<boolean> {
   try {
-    const found = await resolveDestination(asked, fileName, true, { path: destination, isEdited: false });
+    const found = await resolveDestination(typed, fileName, true, { path: destination, isEdited: false });
     await found.directory.close();
     return found.path === destination;
   } catch {
@@ -69,7 +69,7 @@ export async function leadsTo(
 }
 
 async function makeDirectory(path: string): Promise<void> {
-  const parent = await DirectoryHandle.named(dirname(path)).catch(() => null);
+  const parent = await DirectoryHandle.openUserPath(dirname(path)).catch(() => null);
   // A failure is reported when the file is created.
   await mkdir(parent?.at(basename(path)) ?? path).catch(() => {});
   await parent?.close();
@@ -103,14 +103,14 @@ async function requireUsable(
       withCommand('Choose another destination, or replace the file with ', '--force', '.'),
     );
   }
-  await access(directory.root, constants.W_OK | constants.X_OK).catch(failAt(path));
+  await access(directory.root, constants.W_OK | constants.X_OK).catch(rethrowAsFileError(path));
 }
 
 /**
  * Creates the part file beside the destination, under a free, recognisable name within the length limit.
  * @returns its path. @throws MtError PERMISSION, DISK_FULL …
  */
-export async function makePart({ directory, name }: Destination): Promise<string> {
+export async function createPartFile({ directory, name }: Destination): Promise<string> {
   const { O_WRONLY, O_CREAT, O_EXCL } = constants;
   for (let attempt = 0; ; attempt++) {
     const unique = attempt === 0 ? 'part' : `${randomBytes(4).toString('hex')}.part`;

@@ -13,22 +13,22 @@ import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
 import type { DownloadRecord } from '../../storage/database/download-store.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
-import { findSame } from '../fetch/delta/delta-transfer.ts';
+import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
 import type { StallReason } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
-import { roomToFinish } from '../fetch/swarm/packed-tree.ts';
+import { spaceToUnpack } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
-import { flushLate, flushNow } from './durability.ts';
+import { recheckAndFlush, flushFinished } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf } from './finish-tree.ts';
-import { beginNewer, newerVersion } from './newer-version.ts';
+import { switchToNewerVersion, newerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
-import { askAgain, reasonOf, requestOf } from './record.ts';
-import { putBack } from './replace.ts';
-import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
+import { locateWithdrawn, storedStallReasonOf, swarmRequestOf } from './record.ts';
+import { restoreOldVersion } from './replace.ts';
+import { LONG_PAUSE_MS_MAX, RetryTimer } from './retry.ts';
 import { DownloadState } from './state.ts';
 
 export class Download {
@@ -39,7 +39,7 @@ export class Download {
   #mustReopen = false;
   /** The verified bytes, reported while the download is not open. */
   #bytesKnown: number;
-  readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#flushLate())));
+  readonly #retry = new RetryTimer(() => this.#then(() => (this.isActive ? this.#run() : this.#flushLate())));
   /** Serialises opening, finishing and closing. */
   #work: Promise<void> = Promise.resolve();
   #flushing: Promise<void> | null = null;
@@ -117,7 +117,7 @@ export class Download {
   }
 
   /** Resumes on the user's command, even if the part file is missing or was replaced. */
-  resumeAnyhow(): void {
+  forceResume(): void {
     const takesAnything = this.#state.isHalted && this.record.reasonCode === 'PATH_NOT_FOUND';
     if (takesAnything) this.#then(() => this.#run(true));
     else this.resume();
@@ -177,7 +177,7 @@ export class Download {
 
   /** Returns why the download is stalled, or null. */
   reason(): StallReason | null {
-    const known = reasonOf(this.record, this.#isStopped);
+    const known = storedStallReasonOf(this.record, this.#isStopped);
     return known === undefined ? (this.#open?.stallReason() ?? null) : known;
   }
 
@@ -190,10 +190,10 @@ export class Download {
   async #run(takesAnything = false): Promise<void> {
     if (!this.isDue) return;
     if (this.#state.isWithdrawn) {
-      this.#located = await askAgain(this.#context.ports.trackers, this.record);
+      this.#located = await locateWithdrawn(this.#context.ports.trackers, this.record);
       this.#state.clearPause();
     }
-    if (this.record.phase === 'finishing') await putBack(this.record);
+    if (this.record.phase === 'finishing') await restoreOldVersion(this.record);
     if (await hadFinalName(this.record)) {
       await giveFinalName(this.record, null);
       return await this.#conclude(null);
@@ -203,7 +203,7 @@ export class Download {
     this.#open ??= await this.#openFile(takesAnything);
     await this.#open.requireNames();
     if (this.#open.isWhole) return await this.#finish();
-    const toCome = (await this.#open.bytesToCome()) + roomToFinish(this.record, this.#open.references);
+    const toCome = (await this.#open.unallocatedBytes()) + spaceToUnpack(this.record, this.#open.references);
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
     if (!this.isDue || this.#open.isConnected) return;
@@ -221,7 +221,7 @@ export class Download {
       onFound: (bytesVerified: number) => {
         this.#bytesKnown = Math.max(this.#bytesKnown, bytesVerified);
       },
-      onList: () => this.#then(async () => this.#open?.requireNames()),
+      onTreeDocument: () => this.#then(async () => this.#open?.requireNames()),
       onWhole: () => this.#then(() => this.#finish()),
       onDiskError: (error: MtError) => this.#onError(error),
       onReplaced: (located: LocatedFile) => this.#then(() => this.#follow(located)),
@@ -229,13 +229,13 @@ export class Download {
     };
     const open = await OpenDownload.open(
       this.#context,
-      requestOf(this.record, mapPath(this.record)),
+      swarmRequestOf(this.record, mapPath(this.record)),
       this.manifest,
       events,
       {
         signal: this.#opening.signal,
         located: this.#located,
-        basis: (await findSame(ports, this.record)) ?? ports.shares.copyOf(this.record),
+        basis: (await findIdenticalCopy(ports, this.record)) ?? ports.shares.copyOf(this.record),
       },
     );
     this.#mustReopen = false;
@@ -245,7 +245,7 @@ export class Download {
   async #follow(located: LocatedFile): Promise<void> {
     if (!this.isDue) return;
     await this.#close();
-    this.#state.changeContent(await beginNewer(this.#context, this.record, located));
+    this.#state.changeContent(await switchToNewerVersion(this.#context, this.record, located));
     this.#located = located;
     await this.#run();
   }
@@ -277,7 +277,7 @@ export class Download {
     if (!this.#state.isHalted || reason !== error.message)
       this.#halt({ reasonCode: error.code, reason: error.message });
     this.waiters.end({ error });
-    this.#retry.later(this.#state.isWithdrawn ? LONG_PAUSE_MS_MAX : undefined);
+    this.#retry.schedule(this.#state.isWithdrawn ? LONG_PAUSE_MS_MAX : undefined);
   }
 
   async #finish(): Promise<void> {
@@ -312,18 +312,18 @@ export class Download {
     this.#state.change({ phase: 'complete' });
     if (open) this.#flushing = this.#flush(open.file, recorded);
     else this.#then(() => this.#flushLate());
-    this.waiters.end({ warning: await this.#state.unlessForgotten(recorded) });
+    this.waiters.end({ warning: await this.#state.awaitShareRecorded(recorded) });
   }
 
   async #flush(file: PieceFile, first: Promise<unknown>): Promise<void> {
-    if (await flushNow(this.#context, this.#state, file, first)) this.#state.change({ settled: true });
-    else if (!this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
+    if (await flushFinished(this.#context, this.#state, file, first)) this.#state.change({ settled: true });
+    else if (!this.#isStopped) this.#retry.schedule(LONG_PAUSE_MS_MAX);
   }
 
   async #flushLate(): Promise<void> {
-    const found = await flushLate(this.#context, this.#state);
+    const found = await recheckAndFlush(this.#context, this.#state);
     if (found === 'safe') this.#state.change({ settled: true });
-    if (found === 'unsure' && !this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
+    if (found === 'unsure' && !this.#isStopped) this.#retry.schedule(LONG_PAUSE_MS_MAX);
     if (found !== 'damaged') return;
     this.#state.change({ phase: 'downloading' });
     await this.#run();
@@ -341,7 +341,7 @@ export class Download {
   async #discard(): Promise<void> {
     const { ports, mapPath } = this.#context;
     await this.#close();
-    ports.shares.giveUp(this.record, this.record.manifestHash);
+    ports.shares.reportCancelled(this.record, this.record.manifestHash);
     // After PATH_NOT_FOUND, a different file may be at the part's path.
     if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
     await discardStaging(this.record);

@@ -4,7 +4,7 @@ import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { FOR_SYNC, isFailedFlush } from '../../../codec/system/files/durable.ts';
+import { FSYNC_OPEN_FLAGS, isFailedFlush } from '../../../codec/system/files/durable.ts';
 import { bootId } from '../../../codec/system/process/boot.ts';
 import { exists } from '../../base/system/exists.ts';
 import type { SharePort } from '../../network/flow/ports.ts';
@@ -15,7 +15,7 @@ import { dropUnflushed } from '../../storage/disk/resume.ts';
 import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
-import { flushFile, isInPlace, recheck } from './finish.ts';
+import { flushFile, isInPlace, recheckFinished } from './finish.ts';
 import { flushTree, setTreeAside } from './finish-tree.ts';
 import type { DownloadState } from './state.ts';
 
@@ -28,7 +28,7 @@ const SETTLE_MS_MAX = 1_000;
  * rejects if the share could not be recorded.
  * @returns whether the file is durable.
  */
-export async function flushNow(
+export async function flushFinished(
   { mapPath, log }: DownloadContext,
   state: DownloadState,
   file: PieceFile,
@@ -53,7 +53,7 @@ export async function flushNow(
 
 async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: string; log: Logger }): Promise<void> {
   if (isDirectory(record)) return await flushTree(record, mapPath, log);
-  const file = await open(record.destination, FOR_SYNC | constants.O_NOFOLLOW);
+  const file = await open(record.destination, FSYNC_OPEN_FLAGS | constants.O_NOFOLLOW);
   await flushFile(record, file, mapPath, log).finally(() => file.close());
 }
 
@@ -73,7 +73,7 @@ async function isEdited(record: DownloadRecord, shares: SharePort): Promise<bool
  * Checks a finished file that a power loss or a failed flush may have damaged.
  * @returns `damaged`: it is a `.part` file again, without the damaged pieces; `unsure`: it could not be checked.
  */
-export async function flushLate(
+export async function recheckAndFlush(
   { resources, mapPath, ports, log }: DownloadContext,
   state: DownloadState,
 ): Promise<'safe' | 'damaged' | 'unsure'> {
@@ -100,7 +100,7 @@ export async function flushLate(
         await using map = await open(places.mapPath, 'r+');
         await dropUnflushed(map, manifest.pieceCount);
       }
-      if (await recheck(record, content, resources.disk, places)) return 'safe';
+      if (await recheckFinished(record, content, resources.disk, places)) return 'safe';
     }
   } catch (error) {
     log.warn({ err: error, file: record.destination }, 'a finished file could not be checked');

@@ -17,21 +17,21 @@ import type { ReferencedContent } from '../../storage/disk/referenced-content.ts
 import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../storage/disk/tree/tree-source.ts';
 import {
-  asideName,
+  damagedDirectoryName,
   indexUnpacked,
   moveTreeIntoPlace,
   removeStaging,
   requireSameHardLinks,
-  type Staging,
+  type UnpackDirectory,
   syncTree,
-  type Unpacked,
+  type UnpackedTree,
   unpackTree,
 } from '../../storage/disk/unpack.ts';
-import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { withDownloadDirectory, removePart, replacedError } from '../fetch/directory.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
-import { blamingPublisher, documentOf, isDirectory, packedOf } from '../fetch/swarm/packed-tree.ts';
-import { isContent } from './old-content.ts';
-import { tidyUp } from './replace.ts';
+import { blamingPublisher, treeDocumentOf, isDirectory, packedTreeOf } from '../fetch/swarm/packed-tree.ts';
+import { matchesManifest } from './old-content.ts';
+import { removeOldVersion } from './replace.ts';
 
 /**
  * Unpacks the verified content into its hidden directory.
@@ -44,14 +44,14 @@ export async function unpackDownload(
   record: DownloadRecord,
   { fd, basisFiles = null }: { fd: number; basisFiles?: BasisFiles | null },
   call: { onMade: (inode: bigint) => void; isCancelled: () => boolean },
-): Promise<Unpacked | null> {
-  const requireRoom = async (bytes: number) => {
+): Promise<UnpackedTree | null> {
+  const requireSpace = async (bytes: number) => {
     const problem = await findSpaceProblem(record.partPath, bytes);
     if (problem) throw problem;
   };
   return await blamingPublisher(record, () =>
-    inPlaceOf(record, (place) =>
-      unpackTree(packedOf(record, fd), basisFiles, stagingOf(record, place), { ...call, requireRoom }),
+    withDownloadDirectory(record, (place) =>
+      unpackTree(packedTreeOf(record, fd), basisFiles, stagingOf(record, place), { ...call, requireSpace }),
     ),
   );
 }
@@ -60,19 +60,19 @@ export async function unpackDownload(
  * Rechecks the files that the new directory shares with its basis. Call it before the basis is moved aside.
  * @throws BasisChanged if one of them was written to.
  */
-export async function requireUnwritten(record: DownloadRecord, unpacked: Unpacked): Promise<void> {
-  await inPlaceOf(record, (place) => requireSameHardLinks(stagingOf(record, place), unpacked));
+export async function requireHardLinksUnchanged(record: DownloadRecord, unpacked: UnpackedTree): Promise<void> {
+  await withDownloadDirectory(record, (place) => requireSameHardLinks(stagingOf(record, place), unpacked));
 }
 
 /** Renames the unpacked directory to its destination. @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */
 export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
-  await inPlaceOf(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
+  await withDownloadDirectory(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
 }
 
 /** Removes a partly unpacked directory, if it is still at its path. */
 export async function discardStaging(record: DownloadRecord): Promise<void> {
   if (!isDirectory(record)) return;
-  const removed = inPlaceOf(record, (place) => removeStaging(stagingOf(record, place)));
+  const removed = withDownloadDirectory(record, (place) => removeStaging(stagingOf(record, place)));
   await removed.catch(nullOn('PATH_NOT_FOUND', 'PERMISSION', 'DESTINATION_EXISTS'));
 }
 
@@ -83,7 +83,7 @@ export async function discardStaging(record: DownloadRecord): Promise<void> {
 export async function shareOfTree(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
   const { groupId, fileName, destination: path, manifest, manifestHash, sizeBytes } = record;
   return await inFinished(record, async (root) => {
-    const tree = index ?? (await indexUnpacked(root, (await documentOf(record)).document));
+    const tree = index ?? (await indexUnpacked(root, (await treeDocumentOf(record)).document));
     const { inode } = root;
     return { groupId, fileName, path, manifest, manifestHash, inode, sizeBytes, mtimeNs: 0n, tree };
   });
@@ -91,7 +91,7 @@ export async function shareOfTree(record: DownloadRecord, index: Uint8Array | nu
 
 /** Reads referenced pieces from the finished directory, since the basis is about to be removed. */
 export async function referencedContentOf({ path, inode, tree }: ServableShare): Promise<ReferencedContent> {
-  const root = await DirectoryHandle.again({ path, inode });
+  const root = await DirectoryHandle.reopen({ path, inode });
   const source = new TreeSource(root, readTreeIndex(tree!));
   return {
     has: () => true,
@@ -107,10 +107,10 @@ export async function referencedContentOf({ path, inode, tree }: ServableShare):
  * Makes a finished directory durable. The replaced directory, the packed content and the map are then no longer needed.
  */
 export async function flushTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<void> {
-  const { tree } = await documentOf(record);
+  const { tree } = await treeDocumentOf(record);
   await inFinished(record, (root) => syncTree(root, tree));
   await syncDirectory(dirname(record.destination));
-  await tidyUp(record, log);
+  await removeOldVersion(record, log);
   await removePart(record);
   await rm(mapPath, { force: true });
 }
@@ -133,7 +133,7 @@ export async function recheckTree(record: DownloadRecord, mapPath: string, log: 
 
 /** Renames a finished directory that may be damaged to a hidden name. */
 export async function setTreeAside(record: DownloadRecord): Promise<void> {
-  await inPlaceOf(record, (place) => rename(place.at(basename(record.destination)), place.at(asideName())));
+  await withDownloadDirectory(record, (place) => rename(place.at(basename(record.destination)), place.at(damagedDirectoryName())));
 }
 
 async function isRight(record: DownloadRecord): Promise<boolean> {
@@ -142,7 +142,7 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
     return await inFinished(record, async (root) => {
       const source = new TreeSource(root, readTreeIndex(tree!));
       const read = (into: Buffer, at: number) => source.read(into, 0, into.length, at).then(Boolean, () => false);
-      return await isContent(read, decodeManifest(record.manifest)).finally(() => source.close());
+      return await matchesManifest(read, decodeManifest(record.manifest)).finally(() => source.close());
     });
   } catch {
     return false; // a file is missing or truncated
@@ -152,15 +152,15 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
 /** Runs `work` in the directory that was unpacked, identified by its inode. */
 async function inFinished<T>(record: DownloadRecord, work: (root: DirectoryHandle) => Promise<T>): Promise<T> {
   await using root = await DirectoryHandle.open(record.destination);
-  if (root.inode !== record.inode) throw wasReplaced(record.destination);
+  if (root.inode !== record.inode) throw replacedError(record.destination);
   return await work(root);
 }
 
-function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {
-  return { parent, name: hiddenName(record), inode: record.inode };
+function stagingOf(record: DownloadRecord, parent: DirectoryHandle): UnpackDirectory {
+  return { parent, name: unpackDirectoryName(record), inode: record.inode };
 }
 
 /** Returns the directory's temporary name: short, and stable across restarts. */
-export function hiddenName({ id, manifestHash }: DownloadRecord): string {
+export function unpackDirectoryName({ id, manifestHash }: DownloadRecord): string {
   return `.mt-${id}-${Buffer.from(manifestHash).toString('hex', 0, 8)}.part`;
 }

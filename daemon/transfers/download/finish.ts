@@ -16,8 +16,8 @@ import { moveIntoPlace } from '../../storage/disk/into-place.ts';
 import type { PieceDisk } from '../../storage/disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../../storage/disk/piece-file.ts';
 import { BasisChanged } from '../../storage/disk/referenced-content.ts';
-import { requireFree, type Unpacked } from '../../storage/disk/unpack.ts';
-import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { requireFreeDestination, type UnpackedTree } from '../../storage/disk/unpack.ts';
+import { withDownloadDirectory, removePart, replacedError } from '../fetch/directory.ts';
 import { checkPieces, openPartFile } from '../fetch/part-file.ts';
 import type { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
@@ -25,15 +25,15 @@ import type { DownloadContext } from './context.ts';
 import {
   flushTree,
   giveTreeFinalName,
-  hiddenName,
+  unpackDirectoryName,
   recheckTree,
-  requireUnwritten,
+  requireHardLinksUnchanged,
   shareOfTree,
   unpackDownload,
 } from './finish-tree.ts';
-import { earlierAt } from './newer-version.ts';
-import { ctimeOf, hasOwnContent } from './old-content.ts';
-import { type Earlier, mayReplace, takePlace, tidyUp } from './replace.ts';
+import { earlierVersionStateOf } from './newer-version.ts';
+import { ctimeOf, hasRecordedContent } from './old-content.ts';
+import { type EarlierVersionState, mayReplace, replaceDestination, removeOldVersion } from './replace.ts';
 import type { DownloadState } from './state.ts';
 
 type Whole = Pick<OpenDownload, 'file' | 'hash' | 'references'>;
@@ -49,7 +49,7 @@ export async function finishWhole(
   open: Whole,
   isCancelled: () => boolean,
 ): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
-  const earlier = () => earlierAt(state.record, ports);
+  const earlier = () => earlierVersionStateOf(state.record, ports);
   let found = await earlier();
   await requireFreeName(state.record, found);
   state.change({ phase: 'finishing', reasonCode: null, reason: null });
@@ -58,7 +58,7 @@ export async function finishWhole(
     const ctimeNs = await ctimeOf(state.record.destination);
     if (found === 'untouched' && !(await isOldContent(state.record, ports.shares, isCancelled))) found = 'differing';
     if (found === 'differing' && isCancelled()) return 'cancelled';
-    let unpacked: Unpacked | null = null;
+    let unpacked: UnpackedTree | null = null;
     if (isDirectory(state.record)) {
       // An edited or moved basis is kept, so it must share no files with the new directory.
       const basisFiles = open.references?.asBasisFiles(found === 'untouched') ?? null;
@@ -68,7 +68,7 @@ export async function finishWhole(
     }
     await state.whenDurable();
     if (open.file.hasFailedFlush) return 'damaged';
-    if (unpacked) await requireUnwritten(state.record, unpacked);
+    if (unpacked) await requireHardLinksUnchanged(state.record, unpacked);
     const last = await earlier();
     // For a directory, replace.ts keeps the files that were written since.
     const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
@@ -85,7 +85,7 @@ export async function finishWhole(
 /** Reports whether the destination still has the content of a version that was recorded at that path. */
 async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
   for (const copy of shares.copiesAt(record, record.destination))
-    if (await hasOwnContent(copy, isCancelled)) return true;
+    if (await hasRecordedContent(copy, isCancelled)) return true;
   return false;
 }
 
@@ -132,9 +132,9 @@ export async function isInPlace(record: DownloadRecord): Promise<boolean> {
 
 /** Reports whether an earlier attempt renamed the file. A power loss may have come before that was recorded. */
 export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
-  const mayBeUntold = record.bootId !== null && record.bootId !== bootId().toString('hex');
+  const mayBeUnrecorded = record.bootId !== null && record.bootId !== bootId().toString('hex');
   // A directory's part file outlives the rename, so its existence proves nothing.
-  const isLikely = isDirectory(record) || record.phase === 'finishing' || mayBeUntold;
+  const isLikely = isDirectory(record) || record.phase === 'finishing' || mayBeUnrecorded;
   return (isLikely || !(await exists(record.partPath))) && (await isInPlace(record));
 }
 
@@ -143,40 +143,40 @@ export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
  * @param earlier what currently has that name.
  * @throws MtError DESTINATION_EXISTS
  */
-async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promise<void> {
+async function requireFreeName(record: DownloadRecord, earlier: EarlierVersionState): Promise<void> {
   const { destination, force } = record;
   if (mayReplace(record, earlier) || (await isInPlace(record))) return;
-  if (isDirectory(record)) await requireFree(destination);
+  if (isDirectory(record)) await requireFreeDestination(destination);
   else if (!force && (await exists(destination))) throw fileError({ code: 'EEXIST' }, destination);
 }
 
 /**
  * Renames the finished file or directory to its destination, replacing an earlier version if allowed.
  * @param earlier what currently has that name.
- * @param isLinked a directory shares hard links with its basis, which must then be removed.
+ * @param isHardLinked a directory shares hard links with its basis, which must then be removed.
  * @returns the path at which an edited old version was kept, or null.
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when the user has moved the
  * basis away to keep it.
  */
 export async function giveFinalName(
   record: DownloadRecord,
-  earlier: Earlier,
-  isLinked = false,
+  earlier: EarlierVersionState,
+  isHardLinked = false,
 ): Promise<string | null> {
   const isDone = await isInPlace(record);
   // A directory's part file is kept until the directory is durable.
   if (isDirectory(record)) {
     const move = () => {
-      if (isLinked) throw new BasisChanged('The old copy stays: it is to share no files with the new one');
+      if (isHardLinked) throw new BasisChanged('The old copy stays: it is to share no files with the new one');
       return giveTreeFinalName(record);
     };
-    if (isLinked && earlier !== 'untouched') return await move().then(() => null);
-    return isDone ? null : await takePlace(record, earlier, hiddenName(record), move);
+    if (isHardLinked && earlier !== 'untouched') return await move().then(() => null);
+    return isDone ? null : await replaceDestination(record, earlier, unpackDirectoryName(record), move);
   }
   if (isDone) return await removePart(record).then(() => null);
   const mustMoveAside =
     earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
-  if (mustMoveAside) return await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
+  if (mustMoveAside) return await replaceDestination(record, earlier, basename(record.partPath), () => nameFile(record, false));
   await nameFile(record, record.force || earlier === 'untouched');
   return null;
 }
@@ -184,9 +184,9 @@ export async function giveFinalName(
 async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
   const partName = basename(record.partPath);
   const finalName = basename(record.destination);
-  await inPlaceOf(record, async (place) => {
+  await withDownloadDirectory(record, async (place) => {
     const part = await lstat(place.at(partName), { bigint: true }).catch(() => null);
-    if (part?.ino !== record.inode) throw wasReplaced(record.partPath);
+    if (part?.ino !== record.inode) throw replacedError(record.partPath);
     await moveIntoPlace(place, { partName, finalName, force });
   });
 }
@@ -196,7 +196,7 @@ export async function shareOf(record: DownloadRecord, index: Uint8Array | null =
   if (isDirectory(record)) return await shareOfTree(record, index);
   const { groupId, fileName, destination, manifest, manifestHash } = record;
   const stat = await lstat(destination, { bigint: true });
-  if (!stat.isFile() || stat.ino !== record.inode) throw wasReplaced(destination);
+  if (!stat.isFile() || stat.ino !== record.inode) throw replacedError(destination);
   return {
     groupId,
     fileName,
@@ -217,7 +217,7 @@ export async function flushFile(
   log: Logger,
 ): Promise<void> {
   if (isDirectory(record)) return await flushTree(record, mapPath, log);
-  await tidyUp(record, log);
+  await removeOldVersion(record, log);
   await file.sync();
   await syncDirectory(dirname(record.destination));
   await rm(mapPath, { force: true });
@@ -227,7 +227,7 @@ export async function flushFile(
  * Rehashes the uncertain pieces of a file that was finished in an earlier boot and may not have been flushed.
  * @returns whether it is intact. If not, it is a `.part` file again, with the corrupt pieces unmarked.
  */
-export async function recheck(
+export async function recheckFinished(
   record: DownloadRecord,
   content: PieceFileContent,
   disk: PieceDisk,
@@ -240,7 +240,7 @@ export async function recheck(
     await flushFile(record, file, mapPath, log);
     return true;
   }
-  await inPlaceOf(record, (place) =>
+  await withDownloadDirectory(record, (place) =>
     rename(place.at(basename(record.destination)), place.at(basename(record.partPath))),
   );
   return false;

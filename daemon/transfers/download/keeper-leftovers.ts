@@ -4,7 +4,7 @@
 
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { exists } from '../../base/system/exists.ts';
 import type { DownloadRecord } from '../../storage/database/download-store.ts';
 import { removePart } from '../fetch/directory.ts';
@@ -12,17 +12,17 @@ import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
 import { isInPlace } from './finish.ts';
 import { discardStaging } from './finish-tree.ts';
-import { putBack, tidyUp } from './replace.ts';
+import { restoreOldVersion, removeOldVersion } from './replace.ts';
 
-type Context = Pick<DownloadContext, 'store' | 'mapPath' | 'log'>;
+type Context = Pick<DownloadContext, 'table' | 'mapPath' | 'log'>;
 
 export async function removeKeeperLeftovers(context: Context): Promise<void> {
-  const { store, mapPath, log } = context;
+  const { table: store, mapPath, log } = context;
   for (const record of store.ofKeepers()) {
     try {
       // Its disk may be unmounted. The next start tries again.
       const isAway = !(await exists(dirname(record.partPath)));
-      if (isAway && Date.now() - record.createdAt < RETIRED_MS) continue;
+      if (isAway && Date.now() - record.createdAt < VERSION_RETENTION_MS) continue;
       if (!isAway && !record.settled && record.phase !== 'failed') await removeFiles(record, context);
       await rm(mapPath(record), { force: true });
       store.delete(record);
@@ -34,8 +34,8 @@ export async function removeKeeperLeftovers(context: Context): Promise<void> {
 
 async function removeFiles(record: DownloadRecord, { log }: Context): Promise<void> {
   // The old version was moved aside: remove it if the new one is in place, and otherwise restore it.
-  if (await isInPlace(record)) await tidyUp(record, log);
-  else if (record.phase === 'finishing') await putBack(record);
+  if (await isInPlace(record)) await removeOldVersion(record, log);
+  else if (record.phase === 'finishing') await restoreOldVersion(record);
   // Otherwise the name of the part file may belong to another file by now.
   const hasPart = record.phase === 'complete' ? isDirectory(record) : record.reasonCode !== 'PATH_NOT_FOUND';
   await discardStaging(record);

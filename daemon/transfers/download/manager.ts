@@ -8,27 +8,27 @@ import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type {
-  DownloadAnswer,
+  DownloadResult,
   DownloadCallOptions,
   DownloadRequest,
   Downloads,
   LocatedFile,
-  VersionStanding,
+  VersionStatus,
 } from '../../network/flow/ports.ts';
 import { verifiedBytes } from '../../storage/disk/resume.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
-import { requireFree } from '../../storage/disk/unpack.ts';
+import { requireFreeDestination } from '../../storage/disk/unpack.ts';
 import { locate } from '../fetch/locating.ts';
 import { noSourceError } from '../fetch/reasons.ts';
-import { requireNames } from '../fetch/swarm/names.ts';
+import { requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
-import { answerOf, beingDownloaded, storedError } from './answers.ts';
+import { downloadResultOf, destinationBusyError, storedError } from './answers.ts';
 import { chooseVersion } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
-import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
+import { type Destination, type EarlierCopy, resolvesToDestination, createPartFile, resolveDestination } from './destination.ts';
 import { Download } from './download.ts';
-import { isEnding, isReplaced } from './newer-version.ts';
-import type { Outcome } from './outcome.ts';
+import { isFinishing, isReplaced } from './newer-version.ts';
+import type { DownloadOutcome } from './outcome.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */
@@ -56,7 +56,7 @@ export class DownloadManager implements Managed {
 
   constructor(context: DownloadContext) {
     this.#context = context;
-    for (const record of context.store.all()) {
+    for (const record of context.table.all()) {
       const isDone = record.phase === 'complete' || record.phase === 'failed';
       const bytes = isDone
         ? 0
@@ -74,12 +74,12 @@ export class DownloadManager implements Managed {
     await Promise.all(others.map((download) => download.stop()));
   }
 
-  async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
+  async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
     const download = await this.#startOnce(request);
     this.#followProgress();
-    if (request.detach && download.isActive) return answerOf(download, null);
+    if (request.detach && download.isActive) return downloadResultOf(download, null);
     // A download that was joined while finishing may have missed a newer version, which this caller wants.
-    const mayBeOld = isEnding(download) && (request.version ?? null) === null;
+    const mayBeOld = isFinishing(download) && (request.version ?? null) === null;
     const answer = await this.#follow(download, options);
     const isOld = mayBeOld && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
     return isOld ? await this.download(request, options) : answer;
@@ -105,7 +105,7 @@ export class DownloadManager implements Managed {
   }
 
   async resume(file: FileRef): Promise<void> {
-    this.#find(file).resumeAnyhow();
+    this.#find(file).forceResume();
     this.#followProgress();
   }
 
@@ -142,7 +142,7 @@ export class DownloadManager implements Managed {
   }
 
   /** Returns the rate of users' downloads in bytes per second; null if none is receiving. */
-  #peoplesRate(): number | null {
+  #foregroundRate(): number | null {
     const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
     return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
   }
@@ -151,7 +151,7 @@ export class DownloadManager implements Managed {
     this.#timer ??= every(PROGRESS_MS, () => {
       const active = this.#active();
       for (const download of active) download.noteSources();
-      this.#context.resources.keepLimiter.yieldTo(this.#peoplesRate());
+      this.#context.resources.backgroundLimiter.yieldTo(this.#foregroundRate());
       if (active.some(({ isDue }) => isDue)) return;
       this.#timer?.stop();
       this.#timer = null;
@@ -180,7 +180,7 @@ export class DownloadManager implements Managed {
   async #remove(download: Download): Promise<void> {
     await download.cancel();
     const { record } = download;
-    this.#context.store.delete(record);
+    this.#context.table.delete(record);
     this.#downloads.delete(userFileKey(record.userId, record));
   }
 
@@ -208,7 +208,7 @@ export class DownloadManager implements Managed {
     if (isHere) await this.#refuseShared(file, request);
     const destination = await resolveDestination(request.destination, file.fileName, request.force, earlier);
     try {
-      if (this.#isTaken(destination.path, existing)) throw beingDownloaded(destination.path);
+      if (this.#isTaken(destination.path, existing)) throw destinationBusyError(destination.path);
       const found = wanted ?? (await locate(ports.trackers, file, request.timeout_ms));
       return await this.#begin({ ...file, userId, ...standing }, request, { destination, existing, earlier, ...found });
     } finally {
@@ -217,24 +217,24 @@ export class DownloadManager implements Managed {
   }
 
   async #begin(
-    file: FileRef & VersionStanding & { userId: string },
+    file: FileRef & VersionStatus & { userId: string },
     request: DownloadRequest,
     { destination, existing, earlier, located, manifest }: Beginning,
   ): Promise<Download> {
     const content = decodeManifest(manifest);
-    if (content.treeSize !== undefined && destination.path !== earlier?.path) await requireFree(destination.path);
-    await requireNames(destination.directory, destination.path, [
+    if (content.treeSize !== undefined && destination.path !== earlier?.path) await requireFreeDestination(destination.path);
+    await requireSupportedNames(destination.directory, destination.path, [
       destination.name,
       ...this.#namesBeside(destination.path),
     ]);
-    const partPath = await makePart(destination);
+    const partPath = await createPartFile(destination);
     if (existing) await this.#remove(existing);
     // Another download to the same path may have started since the check.
     if (this.#isTaken(destination.path)) {
       await unlink(destination.directory.at(basename(partPath)));
-      throw beingDownloaded(destination.path);
+      throw destinationBusyError(destination.path);
     }
-    const record = this.#context.store.add({
+    const record = this.#context.table.add({
       ...file,
       destination: destination.path,
       partPath,
@@ -284,7 +284,7 @@ export class DownloadManager implements Managed {
         withCommand('Wait for it, or end it: ', 'mt cancel_download', '.'),
       );
     }
-    if (!(await leadsTo(request.destination, record))) {
+    if (!(await resolvesToDestination(request.destination, record))) {
       throw new MtError(
         'ALREADY_DOWNLOADED',
         `"${record.fileName}" is already being downloaded to "${record.destination}"`,
@@ -313,16 +313,16 @@ export class DownloadManager implements Managed {
   }
 
   /** Waits for the outcome and reports progress. The download continues if the caller leaves. */
-  #follow(download: Download, { signal, onProgress }: DownloadCallOptions): Promise<DownloadAnswer> {
+  #follow(download: Download, { signal, onProgress }: DownloadCallOptions): Promise<DownloadResult> {
     return new Promise((resolve, reject) => {
       const beganMs = performance.now();
-      const settle = (outcome: Outcome): void => {
+      const settle = (outcome: DownloadOutcome): void => {
         clearInterval(timer);
         stopWaiting();
         signal.removeEventListener('abort', onAbort);
         onProgress(download.row());
         if ('error' in outcome) reject(outcome.error);
-        else resolve(answerOf(download, outcome.warning));
+        else resolve(downloadResultOf(download, outcome.warning));
       };
       const onAbort = (): void =>
         settle({ error: new MtError('CANCELLED', 'The command was cancelled, but the download continues') });

@@ -5,22 +5,22 @@ import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { decodeManifest, manifestHash as hashOf } from '../../../codec/content/manifest.ts';
 import { MtError, nullOn } from '../../../codec/errors.ts';
-import { openInPlace } from '../../base/system/directory-handle.ts';
+import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import type { DataPlanePorts, LocatedFile, SharePort } from '../../network/flow/ports.ts';
 import type { DownloadRecord, NewContent } from '../../storage/database/download-store.ts';
 import type { ServableShare } from '../../storage/database/share-store.ts';
-import { findAdded } from '../../storage/disk/tree/added.ts';
+import { findAddedEntry } from '../../storage/disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import type { DownloadContext } from './context.ts';
 import type { Download } from './download.ts';
-import type { Earlier } from './replace.ts';
+import type { EarlierVersionState } from './replace.ts';
 
 type VersionPorts = Pick<DataPlanePorts, 'shares' | 'trackers'>;
 /** The timeout of the query for a newer version. */
-const ASK_MS_MAX = 2_000;
+const QUERY_MS_MAX = 2_000;
 
 /** Reports whether all pieces have arrived, after which a download no longer switches to a newer version. */
-export function isEnding({ record: { phase }, open }: Download): boolean {
+export function isFinishing({ record: { phase }, open }: Download): boolean {
   return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
 }
 
@@ -29,7 +29,7 @@ export async function isReplaced(
   { groupId, fileName, manifestHash }: DownloadRecord,
   trackers: VersionPorts['trackers'],
 ): Promise<boolean> {
-  const { file } = await trackers.locateFile({ groupId, fileName }, { timeoutMs: ASK_MS_MAX });
+  const { file } = await trackers.locateFile({ groupId, fileName }, { timeoutMs: QUERY_MS_MAX });
   return Buffer.compare(file.manifest_hash, manifestHash) !== 0;
 }
 
@@ -38,7 +38,7 @@ export async function isReplaced(
  * @returns the record's new content.
  * @throws MtError PROTOCOL if the manifest does not match its hash; or the error of the tracker call.
  */
-export async function beginNewer(
+export async function switchToNewerVersion(
   { ports, mapPath }: DownloadContext,
   record: DownloadRecord,
   located: LocatedFile,
@@ -54,7 +54,7 @@ export async function beginNewer(
   const { size: sizeBytes } = decodeManifest(manifest);
   // Without a map, every piece is hashed again.
   await rm(mapPath(record), { force: true });
-  const part = await openInPlace(record.partPath, constants.O_RDWR);
+  const part = await openWithoutSymlinks(record.partPath, constants.O_RDWR);
   await part.truncate(sizeBytes).finally(() => part.close());
   return { publisher, manifestHash, manifest, sizeBytes, version };
 }
@@ -63,7 +63,7 @@ export async function beginNewer(
  * Classifies what is at the destination: an earlier version, or this one, fetched again. A download of an earlier
  * version replaces nothing.
  */
-export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): Promise<Earlier> {
+export async function earlierVersionStateOf(record: DownloadRecord, ports: DataPlanePorts): Promise<EarlierVersionState> {
   if (!record.isEarlier && (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))))
     return 'untouched';
   // Even --force does not destroy bytes in a folder that the group never received.
@@ -95,7 +95,7 @@ export async function isAnyUntouched(
 /** Reports whether nothing was modified and, in a directory, nothing was added. */
 async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
   if ((await compareShare(share)) !== 'intact') return false;
-  return !share.tree || (await findAdded(share.path, readTreeIndex(share.tree))) === null;
+  return !share.tree || (await findAddedEntry(share.path, readTreeIndex(share.tree))) === null;
 }
 
 /** Returns the group's newest version, when the finished download is an earlier one; else null. */

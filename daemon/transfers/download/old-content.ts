@@ -16,11 +16,11 @@ const PIECES_AT_ONCE = 3;
  * Reports whether the file or directory still has the content of the share. False also if it cannot be read, or on
  * cancellation.
  */
-export async function hasOwnContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
+export async function hasRecordedContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
   const old = await Basis.open(share);
   if (!old) return false;
   const read = async (into: Buffer, position: number) => !isCancelled() && (await old.read(into, position));
-  return await isContent(read, decodeManifest(share.manifest)).finally(() => old.close());
+  return await matchesManifest(read, decodeManifest(share.manifest)).finally(() => old.close());
 }
 
 /** Returns a path's ctime in ns, or null if nothing is there. */
@@ -32,7 +32,7 @@ export async function ctimeOf(path: string): Promise<bigint | null> {
  * Reports whether every piece matches the manifest.
  * @param read fills `into` from `position` on, and returns whether it could.
  */
-export async function isContent(
+export async function matchesManifest(
   read: (into: Buffer, position: number) => Promise<boolean>,
   manifest: Manifest,
 ): Promise<boolean> {

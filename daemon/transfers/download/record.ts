@@ -5,7 +5,7 @@ import type { DownloadRecord } from '../../storage/database/download-store.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
 import type { StallReason } from '../fetch/reasons.ts';
 
-export function requestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
+export function swarmRequestOf(record: DownloadRecord, mapPath: string): SwarmRequest {
   return { ...record, mapPath, versionRef: versionRef(record), kind: record.isEarlier ? 'earlier' : 'newest' };
 }
 
@@ -21,7 +21,7 @@ function versionRef({ groupId, fileName, version, isEarlier, isRemoved, manifest
  * Returns the reason for a stall according to the record alone. null: not stalled; undefined: the download is running,
  * so its sources decide.
  */
-export function reasonOf(
+export function storedStallReasonOf(
   { phase, reason, reasonCode, userId }: DownloadRecord,
   isStopped: boolean,
 ): StallReason | null | undefined {
@@ -35,7 +35,7 @@ export function reasonOf(
  * @returns its sources.
  * @throws MtError the download's stored reason, while that still holds.
  */
-export async function askAgain(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile> {
+export async function locateWithdrawn(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile> {
   const { manifestHash, reasonCode, reason } = record;
   const located = await trackers.locateFile(versionRef(record)).catch(() => null);
   if (located && Buffer.compare(located.file.manifest_hash, manifestHash) === 0) return located;

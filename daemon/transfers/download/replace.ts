@@ -10,16 +10,16 @@ import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
 import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { exists } from '../../base/system/exists.ts';
-import { findOpenDirectory } from '../../base/system/other-users.ts';
+import { findInsecureAncestor } from '../../base/system/other-users.ts';
 import type { DownloadRecord } from '../../storage/database/download-store.ts';
 import { removeStaging } from '../../storage/disk/unpack.ts';
-import { inPlaceOf, wasReplaced } from '../fetch/directory.ts';
+import { withDownloadDirectory, replacedError } from '../fetch/directory.ts';
 
 /**
  * The mode that tags a directory for deletion. Another user with write access to the parent could rename one of our
  * directories into its place, but could not give it this mode.
  */
-const GIVEN_UP = 0o1700;
+const DELETION_MODE = 0o1700;
 
 /** The number of attempts to remove the replaced directory. */
 const ATTEMPTS_MAX = 4;
@@ -28,9 +28,9 @@ const ATTEMPTS_MAX = 4;
  * The earlier version at the destination, unchanged or edited; null if there is none. `differing`: only its content
  * shows the edit.
  */
-export type Earlier = 'untouched' | 'edited' | 'differing' | null;
+export type EarlierVersionState = 'untouched' | 'edited' | 'differing' | null;
 
-export function mayReplace({ force }: DownloadRecord, earlier: Earlier): boolean {
+export function mayReplace({ force }: DownloadRecord, earlier: EarlierVersionState): boolean {
   return earlier === 'untouched' || earlier === 'differing' || (earlier === 'edited' && force);
 }
 
@@ -40,24 +40,24 @@ export function mayReplace({ force }: DownloadRecord, earlier: Earlier): boolean
  * @param move renames it if the destination is free or may be replaced.
  * @returns the path of the kept version, or null.
  */
-export async function takePlace(
+export async function replaceDestination(
   record: DownloadRecord,
-  earlier: Earlier,
+  earlier: EarlierVersionState,
   madeAs: string,
   move: () => Promise<void>,
 ): Promise<string | null> {
   if (!mayReplace(record, earlier)) return await move().then(() => null);
-  const asidePath = await inPlaceOf(record, async (place) => {
+  const asidePath = await withDownloadDirectory(record, async (place) => {
     const name = place.at(basename(record.destination));
     const made = place.at(madeAs);
     const found = await lstat(made, { bigint: true }).catch(() => null);
-    if (found?.ino !== record.inode) throw wasReplaced(join(place.path, madeAs));
+    if (found?.ino !== record.inode) throw replacedError(join(place.path, madeAs));
     const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);
     await using old =
       earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
     if (!swap({ name, aside, made }, record)) return null;
     // Some file systems have no modes; discardOld also checks who may write there.
-    if (old) await chmod(old.root, GIVEN_UP).catch(() => {});
+    if (old) await chmod(old.root, DELETION_MODE).catch(() => {});
     return join(place.path, basename(aside));
   });
   if (asidePath === null) await move(); // the user removed it, so the name is free
@@ -86,15 +86,15 @@ function swap({ name, aside, made }: { name: string; aside: string; made: string
 }
 
 /** Restores the old version after a crash between the two renames. */
-export async function putBack(record: DownloadRecord): Promise<void> {
+export async function restoreOldVersion(record: DownloadRecord): Promise<void> {
   if (await exists(record.destination)) return;
   const back = (place: DirectoryHandle) =>
     rename(place.at(replacedName(record)), place.at(basename(record.destination)));
-  await inPlaceOf(record, back).catch(() => {});
+  await withDownloadDirectory(record, back).catch(() => {});
 }
 
 /** Removes the old version once the new one is durable. A failure does not affect the download. */
-export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void> {
+export async function removeOldVersion(record: DownloadRecord, log: Logger): Promise<void> {
   const about = { file: record.destination };
   for (let attempt = 1; ; attempt++) {
     try {
@@ -117,16 +117,16 @@ export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void>
  */
 export async function discardOld(record: DownloadRecord): Promise<string | null> {
   const name = replacedName(record);
-  return await inPlaceOf(record, async (place) => {
+  return await withDownloadDirectory(record, async (place) => {
     await using old = await place.enter(name).catch(() => null);
     if (!old) {
       await rm(place.at(name), { force: true }); // a file, or nothing
       return null;
     }
     const { mode } = await old.handle.stat();
-    const isMarked = (mode & 0o7777) === GIVEN_UP;
+    const isMarked = (mode & 0o7777) === DELETION_MODE;
     const isOurs =
-      isMarked || (await findOpenDirectory(`${place.path}/.`)) === null || !(await knowsModes(place, name));
+      isMarked || (await findInsecureAncestor(`${place.path}/.`)) === null || !(await knowsModes(place, name));
     const staging = { parent: place, name, inode: old.inode };
     if (!isOurs || !(await removeStaging(staging, await comparedAtNs(record, place, old)))) return null;
     await chmod(old.root, 0o700);

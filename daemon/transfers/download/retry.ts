@@ -8,7 +8,7 @@ const PAUSE_MS_MAX = 10_000;
 /** The longest delay for conditions that may last days, and for retries that query the trackers. */
 export const LONG_PAUSE_MS_MAX = 60_000;
 
-export class Retry {
+export class RetryTimer {
   readonly #attempt: () => void;
   #timer: NodeJS.Timeout | null = null;
   #failures = 0;
@@ -18,7 +18,7 @@ export class Retry {
   }
 
   /** Schedules another attempt, unless one is pending. */
-  later(pauseMsMax = PAUSE_MS_MAX): void {
+  schedule(pauseMsMax = PAUSE_MS_MAX): void {
     if (this.#timer) return;
     const pauseMs = backoffMs({ minMs: PAUSE_MS_MIN, maxMs: pauseMsMax }, this.#failures++);
     this.#timer = setTimeout(() => {

@@ -5,18 +5,18 @@ import { decodeManifest, type Manifest } from '../../../codec/content/manifest.t
 import type { MtError } from '../../../codec/errors.ts';
 import { bootId } from '../../../codec/system/process/boot.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
-import type { VersionStanding } from '../../network/flow/ports.ts';
+import type { VersionStatus } from '../../network/flow/ports.ts';
 import type {
   DownloadChange,
   DownloadRecord,
-  DownloadStore,
+  DownloadTable,
   NewContent,
 } from '../../storage/database/download-store.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 
 /** The error codes for a file that is no longer available. */
-export const WITHDRAWN = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
+export const WITHDRAWN_CODES = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
 
 /** Stored in place of a boot id: as after a reboot, what was not durable may be lost. */
 const FAILED_FLUSH = 'failed flush';
@@ -24,7 +24,7 @@ const FAILED_FLUSH = 'failed flush';
 export class DownloadState {
   /** This run has set the finished directory aside after a failed flush. */
   wasSetAside = false;
-  readonly #store: DownloadStore;
+  readonly #table: DownloadTable;
   readonly #log: Logger;
   readonly #beganMs = performance.now();
   #record: DownloadRecord;
@@ -33,8 +33,8 @@ export class DownloadState {
   /** Resolves when the row, with the part file's identity, is durable. */
   #noted: Promise<void> = Promise.resolve();
 
-  constructor({ store, log }: { readonly store: DownloadStore; readonly log: Logger }, record: DownloadRecord) {
-    this.#store = store;
+  constructor({ table, log }: { readonly table: DownloadTable; readonly log: Logger }, record: DownloadRecord) {
+    this.#table = table;
     this.#log = log;
     this.#record = record;
   }
@@ -61,11 +61,11 @@ export class DownloadState {
 
   /** The file left the group, or the user did. Either may return, so the fetched pieces are kept. */
   get isWithdrawn(): boolean {
-    return this.isHalted && (WITHDRAWN as readonly (string | null)[]).includes(this.#record.reasonCode);
+    return this.isHalted && (WITHDRAWN_CODES as readonly (string | null)[]).includes(this.#record.reasonCode);
   }
 
   /** The version's current standing. The file may have been removed while its last pieces were written. */
-  get standing(): VersionStanding {
+  get standing(): VersionStatus {
     const { isEarlier, isRemoved, reasonCode } = this.#record;
     const isGone = isRemoved || (this.isHalted && reasonCode === 'NO_SUCH_FILE');
     return { isEarlier, isRemoved: isGone, seenAtMs: this.#beganMs };
@@ -77,7 +77,7 @@ export class DownloadState {
 
   change(change: DownloadChange): void {
     try {
-      this.#record = this.#store.change(this.#record, change);
+      this.#record = this.#table.change(this.#record, change);
     } catch (error) {
       // The next change writes the whole row. After a crash before that, this step is repeated.
       if (!isDiskFull(error)) throw error;
@@ -87,7 +87,7 @@ export class DownloadState {
   }
 
   /** Reverts a finished download to finishing if the disk was too full to record its share. @returns its warnings. */
-  async unlessForgotten(recorded: Promise<string | null>): Promise<string | null> {
+  async awaitShareRecorded(recorded: Promise<string | null>): Promise<string | null> {
     const warning = await recorded.catch((error: unknown) => {
       this.change({ phase: 'finishing' });
       throw error;
@@ -109,7 +109,7 @@ export class DownloadState {
 
   /** Retargets the record to a newer version. */
   changeContent(content: NewContent): void {
-    this.#record = this.#store.changeContent(this.#record, content);
+    this.#record = this.#table.changeContent(this.#record, content);
     this.#manifest = null;
   }
 
@@ -149,7 +149,7 @@ export class DownloadState {
   }
 
   #sync(): void {
-    this.#noted = this.#store.sync();
+    this.#noted = this.#table.sync();
     this.#noted.catch((error: unknown) => this.#log.warn({ err: error }, 'a download is not synced'));
   }
 
@@ -160,6 +160,6 @@ export class DownloadState {
 
   /** Resolves when the recorded identity is durable. */
   async whenDurable(): Promise<void> {
-    await this.#noted.catch(() => this.#store.sync());
+    await this.#noted.catch(() => this.#table.sync());
   }
 }

@@ -19,6 +19,6 @@ export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
     reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
     prepare: () => shares.prepare(),
     addDownloaded: (share, standing) => shares.addDownloaded(share, standing),
-    giveUp: (file, hash) => shares.giveUp(file, hash),
+    reportCancelled: (file, hash) => shares.reportCancelled(file, hash),
   };
 }

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { PeerPorts, VersionRef } from '../../network/flow/ports.ts';
 import type { Dialler } from '../../network/peer/dial.ts';
-import type { Serving } from '../../network/peer/serve/serving.ts';
+import type { PeerServer } from '../../network/peer/serve/serving.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
 
 /** The dependencies of everything that fetches content. */
@@ -16,11 +16,11 @@ export interface FetchContext {
 }
 
 export interface OpenContext extends FetchContext {
-  readonly serving: Serving;
+  readonly serving: PeerServer;
 }
 
 /** A content, and where it is written. */
-export interface Target extends FileRef {
+export interface FetchTarget extends FileRef {
   /** The encoded manifest. */
   readonly manifest: Uint8Array;
   readonly manifestHash: Uint8Array;
@@ -32,7 +32,7 @@ export interface Target extends FileRef {
 }
 
 /** A request to fetch a whole content from the swarm. */
-export interface SwarmRequest extends Target {
+export interface SwarmRequest extends FetchTarget {
   /** The reference by which the trackers locate the content. */
   readonly versionRef: VersionRef;
   /**

@@ -4,22 +4,22 @@ import { unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import { failAt } from '../../base/system/disk-error.ts';
-import type { Target } from './context.ts';
+import { rethrowAsFileError } from '../../base/system/disk-error.ts';
+import type { FetchTarget } from './context.ts';
 
 /**
  * Runs `work` with a handle on the download's directory.
  * @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws.
  */
-export async function inPlaceOf<T>({ partPath }: Target, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
-  const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch(failAt(partPath));
+export async function withDownloadDirectory<T>({ partPath }: FetchTarget, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
+  const place = await DirectoryHandle.reopen({ path: dirname(partPath), inode: null }).catch(rethrowAsFileError(partPath));
   return await work(place).finally(() => place.close());
 }
 
 /** Removes the part file, if it is still at its recorded path. */
-export async function removePart(target: Target): Promise<void> {
+export async function removePart(target: FetchTarget): Promise<void> {
   try {
-    await inPlaceOf(target, (place) => unlink(place.at(basename(target.partPath))));
+    await withDownloadDirectory(target, (place) => unlink(place.at(basename(target.partPath))));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) {
       throw error;
@@ -30,6 +30,6 @@ export async function removePart(target: Target): Promise<void> {
 /**
  * Returns the error for a path at which another user has put something else. That file is neither finished nor shared.
  */
-export function wasReplaced(path: string): MtError {
+export function replacedError(path: string): MtError {
   return new MtError('PERMISSION', `Something else has taken the place of "${path}"`);
 }

@@ -4,7 +4,7 @@ import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts
 import { MtError } from '../../../codec/errors.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
 
-export interface Found {
+export interface LocatedContent {
   readonly located: LocatedFile;
   readonly manifest: Uint8Array;
 }
@@ -18,7 +18,7 @@ export async function locate(
   file: VersionRef,
   timeoutMs: number | undefined,
   signal?: AbortSignal,
-): Promise<Found> {
+): Promise<LocatedContent> {
   const options = { ...callOptions(timeoutMs), ...(signal && { signal }) };
   // In parallel, since a small file transfers faster than a round trip to a distant tracker.
   const [located, manifest] = await Promise.all([

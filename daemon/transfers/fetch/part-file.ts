@@ -3,7 +3,7 @@
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { openInPlace } from '../../base/system/directory-handle.ts';
+import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { PieceDisk } from '../../storage/disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../../storage/disk/piece-file.ts';
@@ -63,7 +63,7 @@ export async function openPartFile(
 }
 
 /** Reports whether the open file is the one at `path`. */
-export async function isAt(path: string, file: PieceFile): Promise<boolean> {
+export async function isFileAt(path: string, file: PieceFile): Promise<boolean> {
   try {
     const [there, open] = await Promise.all([lstat(path, { bigint: true }), file.stat()]);
     return there.ino === open.ino && there.dev === open.dev;
@@ -82,7 +82,7 @@ export async function restorePart(path: string, file: PieceFile): Promise<boolea
   if (stat?.nlink !== 0n) return false;
   let isMade = false;
   try {
-    await using to = await openInPlace(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o666);
+    await using to = await openWithoutSymlinks(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o666);
     isMade = true;
     await to.truncate(file.content.manifest.size);
     await copyPieces(file, to);
@@ -96,7 +96,7 @@ export async function restorePart(path: string, file: PieceFile): Promise<boolea
 async function copyPieces(file: PieceFile, to: FileHandle): Promise<void> {
   const into = Buffer.alloc(COPY_SIZE);
   for (const piece of await file.markedPieces()) {
-    const { position: begin, size: pieceSize } = file.place(piece);
+    const { position: begin, size: pieceSize } = file.locate(piece);
     for (let done = 0; done < pieceSize; done += COPY_SIZE) {
       const position = begin + done;
       const size = Math.min(COPY_SIZE, pieceSize - done);
@@ -117,7 +117,7 @@ export async function checkPieces(file: PieceFile, disk: PieceDisk, pieces: read
     (piece) =>
       new Promise<number | null>((resolve) => {
         file.hold();
-        disk.check(file.target, file.place(piece), file.sha256(piece), ({ ok, error }) => {
+        disk.check(file.target, file.locate(piece), file.sha256(piece), ({ ok, error }) => {
           file.release();
           if (ok) file.noteWritten(piece);
           if (error) errors.push(error);
@@ -136,7 +136,7 @@ export async function checkPieces(file: PieceFile, disk: PieceDisk, pieces: read
 export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number, slot: Slot): Promise<boolean> {
   file.hold();
   return await new Promise((resolve, reject) => {
-    disk.verify(file.target, file.place(piece), file.sha256(piece), slot, ({ ok, error }) => {
+    disk.verify(file.target, file.locate(piece), file.sha256(piece), slot, ({ ok, error }) => {
       file.release();
       if (ok) file.noteWritten(piece);
       if (error) reject(error);
@@ -152,7 +152,7 @@ async function areRight(file: PieceFile, disk: PieceDisk, pieces: readonly numbe
     const comparisons = some.map(
       (piece) =>
         new Promise<boolean>((resolve, reject) => {
-          disk.compare(file.target, file.place(piece), file.sha256(piece), ({ ok, error }) =>
+          disk.compare(file.target, file.locate(piece), file.sha256(piece), ({ ok, error }) =>
             error ? reject(error) : resolve(ok),
           );
         }),
@@ -165,7 +165,7 @@ async function areRight(file: PieceFile, disk: PieceDisk, pieces: readonly numbe
 async function makeIfGone(path: string): Promise<void> {
   try {
     const { O_WRONLY, O_CREAT, O_EXCL } = constants;
-    await (await openInPlace(path, O_WRONLY | O_CREAT | O_EXCL, 0o666)).close();
+    await (await openWithoutSymlinks(path, O_WRONLY | O_CREAT | O_EXCL, 0o666)).close();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(error, path);
   }

@@ -1,7 +1,7 @@
 // Fetches selected pieces to repair a share. They go into a separate file that is not served, and the trackers are not
 // notified, because this daemon already shares the content.
 
-import { reasonIn } from '../../../codec/causes/causes.ts';
+import { pickReason } from '../../../codec/causes/causes.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { FetchRequest } from '../../network/flow/ports.ts';
@@ -10,7 +10,7 @@ import { Bitfield } from '../../pieces/bitfield.ts';
 import { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { FetchContext } from './context.ts';
 import { explainStall } from './reasons.ts';
-import { joining, Sources } from './sources.ts';
+import { swarmSinkOf, Sources } from './sources.ts';
 import { findSpaceProblem } from './space.ts';
 
 const CHECK_INTERVAL_MS = 250;
@@ -27,7 +27,7 @@ export async function fetchPieces(context: FetchContext, request: FetchRequest):
   const { manifest, manifestHash, pieces, partPath, mapPath } = request;
   const file = await PieceFile.makePart(partPath, mapPath, { manifest, manifestHash });
   try {
-    const bytes = pieces.reduce((sum, piece) => sum + file.place(piece).size, 0);
+    const bytes = pieces.reduce((sum, piece) => sum + file.locate(piece).size, 0);
     const problem = await findSpaceProblem(partPath, bytes);
     if (problem) throw problem;
     await fetchInto(file, context, request);
@@ -43,7 +43,7 @@ export async function fetchInto(
   file: PieceFile,
   context: FetchContext,
   request: Omit<FetchRequest, 'mapPath'>,
-  patienceMs = STALL_MS_MAX,
+  stallTimeoutMs = STALL_MS_MAX,
 ): Promise<number> {
   const { resources, log } = context;
   const { manifest, manifestHash, pieces, signal, partPath, onStall, peer = null } = request;
@@ -70,7 +70,7 @@ export async function fetchInto(
       hash: { onVerified: (_piece, _slot, done) => done() },
       events: {
         onComplete: () => end(null),
-        onSourceLost: (link, error) => sources?.lost(link, error),
+        onSourceLost: (connection, error) => sources?.onConnectionLost(connection, error),
         onDiskError: (cause) => end(fileError(cause, partPath)),
         onBanned: ({ userId }, reason) =>
           log.warn({ file: request.file.fileName, user: userId, reason }, 'a peer was banned'),
@@ -78,7 +78,7 @@ export async function fetchInto(
     });
     sources = new Sources(
       context,
-      { file: request.file, manifestHash, onlyUser: peer, ...joining(swarm), onRefused: end },
+      { file: request.file, manifestHash, onlyUser: peer, ...swarmSinkOf(swarm), onRefused: end },
       null,
     );
     const known = sources;
@@ -88,7 +88,7 @@ export async function fetchInto(
       verified = piecesVerified;
       const why = explainStall(context, { sources: known, swarm }, peer);
       onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.message);
-      if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', reasonIn(why)));
+      if (performance.now() - progressAtMs > stallTimeoutMs) end(new MtError('NO_SEEDERS', pickReason(why)));
     }, CHECK_INTERVAL_MS);
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();

@@ -1,7 +1,7 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
 
-import { causeIn, hasCause, withCause } from '../../../codec/causes/causes.ts';
-import { unreached } from '../../../codec/causes/unreached.ts';
+import { pickCause, hasCause, withCause } from '../../../codec/causes/causes.ts';
+import { unreachableHoldersReason } from '../../../codec/causes/unreached.ts';
 import { MtError, type Reason, withCommand } from '../../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../../codec/service/large-packets.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
@@ -15,7 +15,7 @@ export interface StallReason extends Reason {
 interface Stall {
   /** The number of peers that the trackers list, and of those that are connected. */
   readonly known: number;
-  readonly linked: number;
+  readonly connected: number;
   /** Connected peers that have a missing piece. */
   readonly useful: number;
   /** The peers that could not be connected, with the reason. */
@@ -26,7 +26,7 @@ interface Stall {
   /** Peers that were banned for what they sent; not among the known ones. */
   readonly banned: number;
   /** Whether the trackers have listed the peers yet. */
-  readonly isAsked: boolean;
+  readonly isLocated: boolean;
   /** The download limit in bytes per second, if it is what stalls reading; otherwise null. */
   readonly limit: number | null;
 }
@@ -38,17 +38,17 @@ export function explainStall(
   onlyUser: string | null,
 ): StallReason {
   const limit = resources.downLimiter.rate;
-  const links = [...swarm.links('download')];
+  const connections = [...swarm.connections('download')];
   return reasonOf({
-    known: sources.known,
-    banned: sources.banned,
-    linked: links.length,
+    known: sources.knownCount,
+    banned: sources.bannedCount,
+    connected: connections.length,
     useful: swarm.stats.sources,
     failures: sources.failures(),
     trackers: ports.trackers.connectionError() ?? sources.locateError,
-    isAsked: sources.isAsked,
+    isLocated: sources.isLocated,
     onlyUser,
-    limit: limit > 0 && links.some((link) => link.isPaused) ? limit : null,
+    limit: limit > 0 && connections.some((connection) => connection.isPaused) ? limit : null,
   });
 }
 
@@ -61,7 +61,7 @@ const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OV
  * changed.
  */
 function reasonOf(stall: Stall): StallReason {
-  const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = stall;
+  const { known, banned, connected, useful, failures, trackers, isLocated, onlyUser, limit } = stall;
   if (limit !== null) {
     return {
       code: 'LIMITED',
@@ -73,8 +73,8 @@ function reasonOf(stall: Stall): StallReason {
       useful === 1 ? 'a peer that limits its uploads or serves' : `${useful} peers that limit their uploads or serve`;
     return { code: 'WAITING', ...withCause(`Waiting for ${who} others first`, 'queued') };
   }
-  if (linked > 0) {
-    const who = linked === 1 ? 'The only peer online has' : `The ${linked} peers online have`;
+  if (connected > 0) {
+    const who = connected === 1 ? 'The only peer online has' : `The ${connected} peers online have`;
     return { code: 'NO_SEEDERS', ...withCause(`${who} none of the missing pieces`, 'no_source') };
   }
   if (trackers && known === 0) {
@@ -83,7 +83,7 @@ function reasonOf(stall: Stall): StallReason {
       ...withCause(`No tracker can say who has this file: ${trackers.message}`, 'offline'),
     };
   }
-  if (known === 0 && !isAsked)
+  if (known === 0 && !isLocated)
     return { code: 'CONNECTING', ...withCause('Asking the trackers who has this file', 'connecting') };
   if (known === 0 && banned > 0) {
     const sent = `${count(banned, 'peer')} sent wrong pieces and ${banned === 1 ? 'is' : 'are'} no longer asked`;
@@ -106,7 +106,7 @@ function reasonOf(stall: Stall): StallReason {
   }
   if (failures.length > 0) {
     const advice = failures.some(({ error }) => hasCause(error.reason, 'no_relay')) ? `. ${RELAY_ADVICE}` : '';
-    const reason = unreached(failures.map(({ userId }) => userId));
+    const reason = unreachableHoldersReason(failures.map(({ userId }) => userId));
     return { code: 'PEER_UNREACHABLE', ...reason, message: reason.message + advice };
   }
   return { code: 'CONNECTING', ...withCause(`Connecting to ${count(known, 'peer')}`, 'connecting') };
@@ -140,5 +140,5 @@ export class NoSeeders extends MtError {
 }
 
 function cannotFetch(fileName: string, why: Reason): Reason {
-  return { ...causeIn(why), message: `"${fileName}" cannot be fetched right now. ${why.message}` };
+  return { ...pickCause(why), message: `"${fileName}" cannot be fetched right now. ${why.message}` };
 }

@@ -1,12 +1,12 @@
 // Builds a download's row for listings. A pure function.
 
-import { causeIn } from '../../../codec/causes/causes.ts';
+import { pickCause } from '../../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import type { DownloadRecord } from '../../storage/database/download-store.ts';
 import type { StallReason } from './reasons.ts';
 
 /** A download's live figures: bytes on disk, bytes per second, and active sources. */
-export interface Seen {
+export interface DownloadProgress {
   readonly bytesVerified: number;
   readonly rate: number;
   readonly peers: number;
@@ -18,7 +18,7 @@ export interface Seen {
 
 type Listed = Pick<DownloadRecord, 'groupId' | 'fileName' | 'destination' | 'phase' | 'sizeBytes'>;
 
-export function downloadRow(record: Listed, seen: Seen): DownloadRow {
+export function downloadRow(record: Listed, seen: DownloadProgress): DownloadRow {
   const { groupId, fileName, destination, phase, sizeBytes } = record;
   const isRunning = phase === 'downloading' || phase === 'finishing';
   return {
@@ -33,7 +33,7 @@ export function downloadRow(record: Listed, seen: Seen): DownloadRow {
     newer_version: seen.newerVersion,
     reason: seen.reason?.message ?? null,
     reason_code: seen.reason?.code ?? null,
-    ...(seen.reason && causeIn(seen.reason)),
+    ...(seen.reason && pickCause(seen.reason)),
     via: isRunning ? seen.via : null,
   };
 }

@@ -2,19 +2,19 @@
 // retries failures. It also renews the ticket and records why connections failed.
 
 import { isDeepStrictEqual } from 'node:util';
-import { lifeOfTicket } from '../../../codec/auth/ticket.ts';
+import { ticketTtlMs } from '../../../codec/auth/ticket.ts';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { LocatedFile, VersionRef } from '../../network/flow/ports.ts';
-import type { PeerLink } from '../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../network/peer/connection/peer-link.ts';
 import { dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
 import type { FetchContext } from './context.ts';
 
 /** Connections per download. More sources add no speed. */
-const PEER_LINKS_MAX = 100;
+const PEER_CONNECTIONS_MAX = 100;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
 /** The most concurrent dials. */
@@ -34,14 +34,14 @@ const BETTER_MS = 20_000;
 const RENEW_AHEAD_MS = 60_000;
 const RENEW_PAUSE_MS = 1_000;
 /** With no peer to dial, the trackers are polled: an event may have been lost, and an outage should be reported. */
-const ASK_AGAIN_MS = 3_000;
+const POLL_MS = 3_000;
 /** The polling backs off, since many downloads may wait for days. */
-const ASK_AGAIN_MS_MAX = 30_000;
+const POLL_MS_MAX = 30_000;
 /**
  * The timeout of a ticket request. A tracker with a quorum responds in milliseconds; without a quorum, it would wait
  * for its own timeout.
  */
-const ASK_MS_MAX = 3_000;
+const LOCATE_MS_MAX = 3_000;
 /** After a new epoch, ticket renewals are spread over this time. Seeders allow 10 s. */
 const RENEW_SPREAD_MS = 2_000;
 
@@ -56,13 +56,13 @@ interface Source {
   /** Why the last attempt or connection failed. */
   error: MtError | null;
   cancel: (() => void) | null;
-  link: PeerLink | null;
+  connection: PeerConnection | null;
   /** The peer has lost an address since the connection was opened, so the connection may be silently dead. */
-  isLinkInDoubt: boolean;
+  mayBeDead: boolean;
 }
 
 /** The receiver of new connections. */
-interface LinkTaker {
+interface ConnectionSink {
   readonly isBanned: (fingerprint: string) => boolean;
   /** A large transfer: use parallel streams for a lone source. */
   readonly isBulk?: boolean;
@@ -71,26 +71,26 @@ interface LinkTaker {
   readonly takesRuns?: boolean;
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
-  readonly onLink: (link: PeerLink) => void;
+  readonly onConnected: (connection: PeerConnection) => void;
   /** Passes a renewed ticket to the open connections. */
   readonly onTicket: (ticket: Uint8Array) => void;
 }
 
 /** Returns the callbacks that add new connections to this swarm as sources. */
-export function joining(swarm: Swarm): LinkTaker {
+export function swarmSinkOf(swarm: Swarm): ConnectionSink {
   return {
     isBanned: (fingerprint) => swarm.isBanned(fingerprint),
     isBulk: swarm.file.content.manifest.size >= BULK_BYTES_MIN,
     takesRuns: true,
     have: () => swarm.bitfield,
-    onLink: (link) => swarm.addLink(link),
+    onConnected: (connection) => swarm.addConnection(connection),
     onTicket: (ticket) => {
-      for (const link of swarm.links('download')) link.sendTicket(ticket);
+      for (const connection of swarm.connections('download')) connection.sendTicket(ticket);
     },
   };
 }
 
-export interface SourcesOptions extends LinkTaker {
+export interface SourcesOptions extends ConnectionSink {
   readonly file: VersionRef;
   readonly manifestHash: Uint8Array;
   /** If set, only this user's daemons are sources. */
@@ -112,7 +112,7 @@ export class Sources {
   #renewAtMs = 0;
   #renewedAtMs = -Infinity;
   #locateError: MtError | null = null;
-  #askedAgainCount = 0;
+  #pollCount = 0;
   readonly #timer: NodeJS.Timeout;
 
   /** @param located the trackers' response, if there is one already. */
@@ -127,12 +127,12 @@ export class Sources {
   }
 
   /** The number of peers that could be sources. */
-  get known(): number {
-    return this.#sources.size - this.banned;
+  get knownCount(): number {
+    return this.#sources.size - this.bannedCount;
   }
 
   /** The number of listed peers that are banned. */
-  get banned(): number {
+  get bannedCount(): number {
     let count = 0;
     for (const fingerprint of this.#sources.keys()) if (this.#options.isBanned(fingerprint)) count++;
     return count;
@@ -144,7 +144,7 @@ export class Sources {
   }
 
   /** Whether the trackers have listed the peers yet. */
-  get isAsked(): boolean {
+  get isLocated(): boolean {
     return this.#ticket !== null;
   }
 
@@ -161,15 +161,15 @@ export class Sources {
   }
 
   /** Handles a closed download connection, and schedules a redial if the peer is still listed. */
-  lost(link: PeerLink, error: MtError): void {
-    const source = this.#sources.get(link.fingerprint);
+  onConnectionLost(connection: PeerConnection, error: MtError): void {
+    const source = this.#sources.get(connection.fingerprint);
     // A better connection may have replaced it.
-    if (!source || source.link !== link) return;
+    if (!source || source.connection !== connection) return;
     source.cancel?.(); // a direct route was being tried
-    source.link = null;
+    source.connection = null;
     source.state = 'idle';
     if (source.isNamed) this.#failed(source, error);
-    else this.#sources.delete(link.fingerprint);
+    else this.#sources.delete(connection.fingerprint);
   }
 
   /** Schedules an early renewal, since tickets of an older epoch expire within seconds. */
@@ -213,8 +213,8 @@ export class Sources {
         retryAtMs: 0,
         error: null,
         cancel: null,
-        link: null,
-        isLinkInDoubt: false,
+        connection: null,
+        mayBeDead: false,
       });
       return;
     }
@@ -224,7 +224,7 @@ export class Sources {
     const hasMoved = hasClosed || !isDeepStrictEqual(before, now);
     // A tracker that has just started knows the main address only.
     const isGone = (address: string, at: number) => !now.includes(address) && (at === 0 || info.reach !== undefined);
-    if (source.link && before.some(isGone)) source.isLinkInDoubt = true;
+    if (source.connection && before.some(isGone)) source.mayBeDead = true;
     source.info = info;
     source.isNamed = true;
     if (!isAnnounced && !hasMoved) return;
@@ -247,43 +247,43 @@ export class Sources {
   #work(): void {
     if (this.#stop.signal.aborted) return;
     const nowMs = performance.now();
-    if (!this.#ticket || this.#mustAskAgain() || nowMs >= this.#renewAtMs) this.#renew();
+    if (!this.#ticket || this.#isPollDue() || nowMs >= this.#renewAtMs) this.#renew();
     if (!this.#ticket) return;
     const all = [...this.#sources.values()];
     let dialling = all.filter(({ state }) => state === 'dialling').length;
-    const linked = all.filter(({ state }) => state === 'linked').length;
-    const mayDial = ({ state, link, cancel, isLinkInDoubt }: Source) =>
-      state === 'idle' || ((isLinkInDoubt || link?.isRelayed === true) && !cancel);
+    const connected = all.filter(({ state }) => state === 'linked').length;
+    const mayDial = ({ state, connection, cancel, mayBeDead }: Source) =>
+      state === 'idle' || ((mayBeDead || connection?.isRelayed === true) && !cancel);
     const due = all.filter((source) => source.retryAtMs <= nowMs && mayDial(source));
     // Seeders first, since they have every missing piece.
     due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
     for (const source of due) {
-      if (dialling >= DIALS_MAX || linked + dialling >= PEER_LINKS_MAX) return;
+      if (dialling >= DIALS_MAX || connected + dialling >= PEER_CONNECTIONS_MAX) return;
       if (this.#options.isBanned(source.info.fingerprint)) continue;
       dialling++;
       this.#dial(source, this.#ticket);
     }
   }
 
-  #mustAskAgain(): boolean {
+  #isPollDue(): boolean {
     if (this.#sources.size > 0) {
-      this.#askedAgainCount = 0;
+      this.#pollCount = 0;
       return false;
     }
-    const pauseMs = backoffMs({ minMs: ASK_AGAIN_MS, maxMs: ASK_AGAIN_MS_MAX }, this.#askedAgainCount);
+    const pauseMs = backoffMs({ minMs: POLL_MS, maxMs: POLL_MS_MAX }, this.#pollCount);
     if (performance.now() - this.#renewedAtMs < pauseMs) return false;
-    this.#askedAgainCount++;
+    this.#pollCount++;
     return true;
   }
 
   #dial(source: Source, ticket: Uint8Array): void {
-    const { file, manifestHash, onLink, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
+    const { file, manifestHash, onConnected, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
     // An open connection stays in use while a direct route is tried.
-    const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
+    const mayRelay = source.state !== 'linked' || (source.mayBeDead && source.connection?.isRelayed === true);
     if (source.state !== 'linked') source.state = 'dialling';
-    source.isLinkInDoubt = false;
+    source.mayBeDead = false;
     source.attempts++;
     source.cancel = dial(
       {
@@ -299,19 +299,19 @@ export class Sources {
         takesRuns,
         isBulk: isBulk && this.#sources.size === 1,
       },
-      (link) => {
+      (connection) => {
         source.cancel = null;
-        if (this.#sources.get(peer.fingerprint) !== source) return link.close();
+        if (this.#sources.get(peer.fingerprint) !== source) return connection.close();
         source.state = 'linked';
-        source.link = link;
+        source.connection = connection;
         source.error = null;
         source.attempts = 0;
         source.retryAtMs = performance.now() + BETTER_MS;
-        onLink(link);
+        onConnected(connection);
       },
       (error) => {
         source.cancel = null;
-        if (source.link) {
+        if (source.connection) {
           source.retryAtMs = performance.now() + BETTER_MS;
           return;
         }
@@ -340,7 +340,7 @@ export class Sources {
     const { file } = this.#options;
     const { trackers } = this.#context.ports;
     trackers
-      .locateFile(file, { signal: this.#stop.signal, timeoutMs: ASK_MS_MAX })
+      .locateFile(file, { signal: this.#stop.signal, timeoutMs: LOCATE_MS_MAX })
       .then((located) => {
         this.#locateError = null;
         this.#take(located);
@@ -365,7 +365,7 @@ export class Sources {
       return;
     }
     this.#ticket = located.ticket;
-    this.#renewAtMs = performance.now() + lifeOfTicket(located.ticket) - RENEW_AHEAD_MS;
+    this.#renewAtMs = performance.now() + ticketTtlMs(located.ticket) - RENEW_AHEAD_MS;
     for (const peer of located.peers) this.#add(peer, false);
     onTicket(located.ticket);
   }

@@ -5,34 +5,34 @@ import { closing } from '../../../codec/closing.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../../codec/tracker/proof.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
-import type { Detail } from '../../network/peer/connection/link-messages.ts';
-import type { LinkOwner, PeerLink } from '../../network/peer/connection/peer-link.ts';
+import type { ExtensionMessage } from '../../network/peer/connection/link-messages.ts';
+import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-link.ts';
 import { dial } from '../../network/peer/dial.ts';
-import type { Claim } from '../../storage/local-content/holder.ts';
+import type { CopyClaim } from '../../storage/local-content/holder.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import type { ProofPorts } from './gather.ts';
 
 /** The timeout for one frame's response. The holder checks a few hundred files, or walks a bundle. */
-const ANSWER_MS_MAX = 20_000;
+const RESPONSE_MS_MAX = 20_000;
 
 /**
  * Requests that a holder confirm these copies. Confirmations received before a failure count.
  * @param ticket the ticket that opens the connection, if the caller has one.
  * @returns `older` for a daemon of an older release.
  */
-export async function askForProof(
+export async function requestProof(
   context: FetchContext,
   groupId: string,
   holder: RemoteHolder,
-  copies: readonly Claim[],
+  copies: readonly CopyClaim[],
   signal: AbortSignal,
   ticket?: Uint8Array,
-): ReturnType<ProofPorts['ask']> {
+): ReturnType<ProofPorts['confirm']> {
   const answers: boolean[] = [];
-  using conversation = closing(new Conversation(signal));
+  using session = closing(new ProofSession(signal));
   try {
-    if (!(await conversation.open(context, groupId, holder, ticket))) return 'older';
-    for (const frame of framesOf(copies)) answers.push(...(await conversation.confirm(frame)));
+    if (!(await session.open(context, groupId, holder, ticket))) return 'older';
+    for (const frame of framesOf(copies)) answers.push(...(await session.confirm(frame)));
   } catch (error) {
     // Release 0.1.0 refuses the hello, and reports no `reach`.
     if (isMtError(error, 'PROTOCOL') && !holder.peer.reach) return 'older';
@@ -44,8 +44,8 @@ export async function askForProof(
   return answers;
 }
 
-function framesOf(copies: readonly Claim[]): Claim[][] {
-  const frames: Claim[][] = [];
+function framesOf(copies: readonly CopyClaim[]): CopyClaim[][] {
+  const frames: CopyClaim[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const copy of copies) {
     const size = CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '');
@@ -59,9 +59,9 @@ function framesOf(copies: readonly Claim[]): Claim[][] {
   return frames;
 }
 
-class Conversation implements LinkOwner {
+class ProofSession implements ConnectionOwner {
   readonly #signal: AbortSignal;
-  #link: PeerLink | null = null;
+  #connection: PeerConnection | null = null;
   #stopDialling: (() => void) | null = null;
   /** The pending dial or response. */
   #pending: PromiseWithResolvers<readonly boolean[]> | null = null;
@@ -80,9 +80,9 @@ class Conversation implements LinkOwner {
     const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
     const ticket = given ?? (await ports.trackers.locateFile(opener, { signal: this.#signal })).ticket;
     const opened = this.#next();
-    const onLink = (link: PeerLink): void => {
-      link.owner = this;
-      [this.#link, this.#stopDialling] = [link, null];
+    const onConnected = (connection: PeerConnection): void => {
+      connection.owner = this;
+      [this.#connection, this.#stopDialling] = [connection, null];
       this.#pending?.resolve([]);
     };
     const options = {
@@ -93,15 +93,15 @@ class Conversation implements LinkOwner {
       isForGroup: true,
       isByContent: true,
     };
-    this.#stopDialling = dial(options, onLink, (error) => this.#pending?.reject(error));
+    this.#stopDialling = dial(options, onConnected, (error) => this.#pending?.reject(error));
     await opened;
-    return this.#link!.welcome.confirms === true;
+    return this.#connection!.welcome.confirms === true;
   }
 
   /** Sends one frame of copies, and returns whether each is confirmed. @throws MtError */
-  async confirm(copies: readonly Claim[]): Promise<readonly boolean[]> {
+  async confirm(copies: readonly CopyClaim[]): Promise<readonly boolean[]> {
     const answer = this.#next();
-    this.#link!.tell({
+    this.#connection!.sendExtension({
       type: 'confirm',
       piece: 0,
       copies: copies.map(({ hash, path }) => [Buffer.from(hash, 'hex'), path]),
@@ -114,14 +114,14 @@ class Conversation implements LinkOwner {
 
   close(): void {
     this.#stopDialling?.();
-    this.#link?.close();
+    this.#connection?.close();
   }
 
   async #next(): Promise<readonly boolean[]> {
     this.#signal.throwIfAborted();
     const pending = Promise.withResolvers<readonly boolean[]>();
     const stop = (): void => pending.reject(new MtError('TIMEOUT', 'The peer does not answer'));
-    const timer = setTimeout(stop, ANSWER_MS_MAX).unref();
+    const timer = setTimeout(stop, RESPONSE_MS_MAX).unref();
     this.#signal.addEventListener('abort', stop);
     this.#pending = pending;
     try {
@@ -132,11 +132,11 @@ class Conversation implements LinkOwner {
     }
   }
 
-  onDetail(_link: PeerLink, detail: Detail): void {
+  onExtension(_connection: PeerConnection, detail: ExtensionMessage): void {
     if (detail.type === 'confirmed') this.#pending?.resolve(detail.answers);
   }
 
-  onClose(_link: PeerLink, error: MtError): void {
+  onClose(_connection: PeerConnection, error: MtError): void {
     this.#pending?.reject(error);
   }
 }

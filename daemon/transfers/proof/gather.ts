@@ -6,7 +6,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { RemoteHolder } from '../../network/flow/folder-ports.ts';
-import type { Claim } from '../../storage/local-content/holder.ts';
+import type { CopyClaim } from '../../storage/local-content/holder.ts';
 
 /** The dependencies of gathering proof in one group. */
 export interface ProofPorts {
@@ -15,10 +15,10 @@ export interface ProofPorts {
   /** Lists the holders of these contents. @returns null if the trackers are of an older release. @throws MtError */
   locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
   /** Requests that a holder confirm these copies. Never fails. @returns `older` for a daemon of an older release. */
-  ask(holder: RemoteHolder, copies: readonly Claim[]): Promise<readonly boolean[] | 'older'>;
+  confirm(holder: RemoteHolder, copies: readonly CopyClaim[]): Promise<readonly boolean[] | 'older'>;
 }
 
-export interface Need {
+export interface ProofRequirement {
   readonly hash: string;
   /** Each of these must be confirmed by `others` daemons. */
   readonly paths: readonly (string | null)[];
@@ -26,13 +26,13 @@ export interface Need {
 }
 
 /** Why there is no proof. `last_copy`: the trackers list no other holder, online or not. */
-export type NoProof = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
+export type NoProofReason = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
 
 export interface Proof {
   /** The field `proof` of the commit. */
   readonly commit: NonNullable<Commit['proof']>;
   /** By hash: the field `by` of its eviction, or why there is no proof. */
-  readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
+  readonly verdicts: ReadonlyMap<string, number[] | NoProofReason>;
   /** By hash, the name of a snapshot that has the content. Only an archive or a keeper was then queried. */
   readonly snapshots: ReadonlyMap<string, string>;
   /** Reports whether the oldest confirmation is still recent enough to act on. Check it again after the commit. */
@@ -50,7 +50,7 @@ const PROOF_MS_MAX = 60_000;
  * @param needs at most BATCH_ITEMS_MAX, each content once.
  * @throws MtError if the trackers cannot be queried.
  */
-export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
+export async function gatherProof(ports: ProofPorts, needs: readonly ProofRequirement[]): Promise<Proof> {
   const located = await ports.locate(needs.map(({ hash }) => hash));
   if (!located) {
     return {
@@ -77,9 +77,9 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
         tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
       );
     if (open.length === 0) continue;
-    const askedAtMs = ports.nowMs();
+    const requestedAtMs = ports.nowMs();
     // No folder has a file at NO_PATH, so a daemon of any release checks only its archive.
-    const answer = await ports.ask(
+    const answer = await ports.confirm(
       holder,
       open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
     );
@@ -89,13 +89,13 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
       tally.counts[at]!++;
       tally.by.add(confirmers.length);
     }
-    oldestMs ??= askedAtMs;
+    oldestMs ??= requestedAtMs;
     confirmers.push(holder.peer.fingerprint);
   }
   const verdictOf = (
     { counts, others, by, olderCount }: (typeof tallies)[number],
     index: number,
-  ): number[] | NoProof => {
+  ): number[] | NoProofReason => {
     if (located.copies[index] === 0) return 'last_copy';
     if (counts.every((count) => count >= others)) return [...by];
     return olderCount > 0 ? 'older_daemon' : 'unconfirmed';

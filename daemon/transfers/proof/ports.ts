@@ -22,6 +22,6 @@ export function proofPortsOf(
       const located = client.read('locate_holders', params, { signal, timeoutMs: LOCATE_MS_MAX });
       return await located.catch(nullOn('PROTOCOL_VERSION'));
     },
-    ask: (holder, copies) => transfers.askForProof(groupId, holder, copies, signal),
+    confirm: (holder, copies) => transfers.requestProof(groupId, holder, copies, signal),
   };
 }

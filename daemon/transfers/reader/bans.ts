@@ -2,14 +2,14 @@
 // them again.
 
 import { LRUCache } from 'lru-cache';
-import { upTo } from '../../../codec/maps.ts';
+import { lruLimit } from '../../../codec/maps.ts';
 
 /** The duration of a ban. A seeder's scrub may have repaired its copy by then. */
 const BAN_MS = 10 * 60_000;
 const BANS_MAX = 10_000;
 
 export class Bans {
-  readonly #bans = new LRUCache<string, true>({ ...upTo(BANS_MAX), ttl: BAN_MS });
+  readonly #bans = new LRUCache<string, true>({ ...lruLimit(BANS_MAX), ttl: BAN_MS });
 
   add(hash: string, fingerprint: string): void {
     this.#bans.set(hash + fingerprint, true);

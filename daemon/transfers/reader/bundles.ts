@@ -6,7 +6,7 @@ import { decodeTree, type TreeEntry } from '../../../codec/content/tree.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { TREE_ENTRIES_MAX } from '../../../codec/limits.ts';
-import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { ContentRef, ReadAccess, ReadOptions } from './ports.ts';
 import type { Reader } from './reader.ts';
 
 const INDEXES_MAX = 64;
@@ -44,7 +44,7 @@ export class Bundles {
    * Returns a bundle's index, from the cache or its tree document.
    * @throws MtError as a read does; PROTOCOL if the publisher's tree document is invalid.
    */
-  async indexOf(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<BundleIndex> {
+  async indexOf(access: ReadAccess, ref: ContentRef, wait: ReadOptions): Promise<BundleIndex> {
     // This runs for a cached index too, because it checks that the session may read the bundle.
     const { treeSize = 0, size } = await this.#reader.manifest(access, ref, wait);
     const key = `${ref.hash} ${ref.groupId}`;

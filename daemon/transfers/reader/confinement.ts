@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ownProgram } from '../../../codec/system/base/own-files.ts';
+import { ownProgramArgument } from '../../../codec/system/base/own-files.ts';
 import { MAY_CONFINE } from '../../../codec/system/process/confine.ts';
 import { workerUrl } from '../../../codec/system/process/thread.ts';
 import { CANNOT_CONFINE_EXIT } from './thumbnail-limits.ts';
@@ -21,8 +21,8 @@ const CANNOT_START_EXITS = [126, 127];
 const confinable = new Set<string>();
 
 /** Returns the command that runs `command` confined to its working directory. */
-export function confined(command: readonly string[]): [string, ...string[]] {
-  const worker = ownProgram('confine-worker', () => fileURLToPath(workerUrl('confine-worker', import.meta.url)));
+export function confinedCommand(command: readonly string[]): [string, ...string[]] {
+  const worker = ownProgramArgument('confine-worker', () => fileURLToPath(workerUrl('confine-worker', import.meta.url)));
   return [process.execPath, worker, ...command];
 }
 
@@ -49,7 +49,7 @@ export async function whyUnconfined(program: string): Promise<string | null> {
 }
 
 async function tryConfined(program: string, directory: string): Promise<string | null> {
-  const [node, ...words] = confined([program, '--version']);
+  const [node, ...words] = confinedCommand([program, '--version']);
   const child = spawn(node, words, {
     cwd: directory,
     env: environmentIn(directory),
@@ -57,14 +57,14 @@ async function tryConfined(program: string, directory: string): Promise<string |
     timeout: TRIAL_MS_MAX,
     killSignal: 'SIGKILL',
   });
-  let said = '';
+  let stderr = '';
   child.stderr?.on('data', (chunk: Buffer) => {
-    said = `${said}${chunk}`.slice(-REASON_LENGTH_MAX);
+    stderr = `${stderr}${chunk}`.slice(-REASON_LENGTH_MAX);
   });
   const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
   if (signal === 'SIGSYS') return 'a system call filter forbids Landlock';
   if (code === null) throw new Error(`the trial of ${program} ended with ${signal}`);
-  if (code === CANNOT_CONFINE_EXIT) return said;
+  if (code === CANNOT_CONFINE_EXIT) return stderr;
   // Any other number is the program's own: some versions know no --version.
   return CANNOT_START_EXITS.includes(code) ? "it needs files outside the system's libraries" : null;
 }

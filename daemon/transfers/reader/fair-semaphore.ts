@@ -15,17 +15,17 @@ export class FairSemaphore {
   /** Runs `work` with a permit. @throws the signal's reason, if it aborts while waiting. */
   async use<R>(requester: string, signal: AbortSignal, work: () => Promise<R>): Promise<R> {
     signal.throwIfAborted();
-    const turn = Promise.withResolvers<void>();
+    const permit = Promise.withResolvers<void>();
     const queue = this.#waiting.get(requester) ?? new Set();
     const leave = (): void => {
-      if (!queue.delete(turn.resolve)) return;
+      if (!queue.delete(permit.resolve)) return;
       if (queue.size === 0) this.#waiting.delete(requester);
-      turn.reject(signal.reason);
+      permit.reject(signal.reason);
     };
-    this.#waiting.set(requester, queue.add(turn.resolve));
+    this.#waiting.set(requester, queue.add(permit.resolve));
     signal.addEventListener('abort', leave);
     this.#grant();
-    await turn.promise.finally(() => signal.removeEventListener('abort', leave));
+    await permit.promise.finally(() => signal.removeEventListener('abort', leave));
     try {
       return await work();
     } finally {
@@ -37,8 +37,8 @@ export class FairSemaphore {
   /** Grants the next permit. At most one has become available since the last call. */
   #grant(): void {
     const { total, each } = this.#limits;
-    const hasRoom = (requester: string) => this.#running.filter((other) => other === requester).length < each;
-    const next = this.#running.length < total && [...this.#waiting].find(([requester]) => hasRoom(requester));
+    const hasCapacity = (requester: string) => this.#running.filter((other) => other === requester).length < each;
+    const next = this.#running.length < total && [...this.#waiting].find(([requester]) => hasCapacity(requester));
     if (!next) return;
     const [requester, queue] = next;
     const [begin] = queue;

@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import {
   type ByteRange,
   type ByteSink,
-  contentGone,
+  contentGoneError,
   type FileNode,
   type FileTree,
   type ListCursor,
@@ -18,7 +18,7 @@ import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { BundleEntry, BundleIndex, Bundles } from './bundles.ts';
-import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { ContentRef, ReadAccess, ReadOptions } from './ports.ts';
 import type { Reader } from './reader.ts';
 
 /** The symlinks that one path may lead through, as in Linux. */
@@ -41,7 +41,7 @@ export interface GroupTreeOptions {
 
 /** One resolution of a path. */
 interface Walk {
-  readonly wait: Wait;
+  readonly wait: ReadOptions;
   /** Fixed by the trackers' first response. */
   revision: number | null;
   symlinksLeft: number;
@@ -130,7 +130,7 @@ export class GroupTree implements FileTree {
     if (first + length > file.size) throw new MtError('INVALID_ARGUMENT', `The range is outside "${file.path}"`);
     const ref = { groupId, fileName: file.file_name, hash: file.hash };
     const wait = { signal, timeoutMs };
-    if (file.availability === 'gone') throw contentGone(file.path);
+    if (file.availability === 'gone') throw contentGoneError(file.path);
     // The cache may have only the beginning, and a failure before the first byte can still be explained.
     if (file.availability === 'offline' && length > 1) {
       await reader.read(access, ref, { first: file.offset + first + length - 1, length: 1 }, async () => {}, wait);
@@ -188,7 +188,7 @@ export class GroupTree implements FileTree {
     }
   }
 
-  async #nodeAt({ row, inner }: Place, path: string, wait: Wait): Promise<TreeNode | null> {
+  async #nodeAt({ row, inner }: Place, path: string, wait: ReadOptions): Promise<TreeNode | null> {
     if (inner === '') return this.#node(row, path);
     // The trackers may no longer know that a content that is gone was a bundle.
     if (row.kind !== 'bundle' && row.availability !== 'gone') return null;
@@ -196,9 +196,9 @@ export class GroupTree implements FileTree {
     return entry ? this.#node(row, path, entry) : null;
   }
 
-  async #indexOf(bundle: PathRow, wait: Wait): Promise<BundleIndex> {
+  async #indexOf(bundle: PathRow, wait: ReadOptions): Promise<BundleIndex> {
     const { access, bundles } = this.#options;
-    if (availabilityOf(bundle) === 'gone') throw contentGone(bundle.path);
+    if (availabilityOf(bundle) === 'gone') throw contentGoneError(bundle.path);
     return await bundles.indexOf(access, this.#contentOf(bundle), wait);
   }
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { THUMBNAIL_SOURCE_BYTES_MAX } from '../../../codec/http/pictures.ts';
 import { findTool, systemProgram } from '../../../codec/system/base/tools.ts';
-import { confined, environmentIn, whyUnconfined } from './confinement.ts';
+import { confinedCommand, environmentIn, whyUnconfined } from './confinement.ts';
 import { HEIC_BYTES_MAX, HEIC_CPU_SECONDS_MAX, PIXELS_MAX } from './thumbnail-limits.ts';
 
 /**
@@ -40,7 +40,7 @@ export async function convertHeic(bytes: Uint8Array, timeoutMs: number): Promise
   const words = isSips ? ['-s', 'format', 'jpeg', 'in.heic', '--out', 'out.jpg'] : ['-q', '90', 'in.heic', 'out.jpg'];
   const unconfined = await whyUnconfined(decoder).catch(() => undefined);
   if (unconfined === undefined) return null;
-  const command = unconfined === null ? confined([decoder, ...words]) : [decoder, ...words];
+  const command = unconfined === null ? confinedCommand([decoder, ...words]) : [decoder, ...words];
   const directory = await mkdtemp(join(tmpdir(), 'mt-heic-'));
   try {
     const jpeg = await runLimited(command, directory, heic, timeoutMs);

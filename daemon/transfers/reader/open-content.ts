@@ -10,7 +10,7 @@ import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { openCopy } from '../../storage/local-content/copies.ts';
 import type { Bans } from './bans.ts';
 import { type ContentRef, type ReadAccess, versionRefOf } from './ports.ts';
-import { Seeders, type Sender, type SliceFetch, Unavailable } from './seeders.ts';
+import { Seeders, type Sender, type SliceFetch, SliceUnavailable } from './seeders.ts';
 import { unavailableError } from './unavailable.ts';
 
 /** The interval of access checks. With the response time, a removal stops a running read within 5 s. */
@@ -81,7 +81,7 @@ export class OpenContent {
     try {
       return await seeders.fetch(request);
     } catch (error) {
-      if (!(error instanceof Unavailable)) throw error;
+      if (!(error instanceof SliceUnavailable)) throw error;
       const explained = this.#explain(error);
       if (!seeders.isConnected && error.hasWaited) {
         this.#failure = { error: explained, untilMs: performance.now() + FAILURE_MS };
@@ -133,7 +133,7 @@ export class OpenContent {
     }
   }
 
-  async #explain({ problems }: Unavailable): Promise<MtError> {
+  async #explain({ problems }: SliceUnavailable): Promise<MtError> {
     const wait = { signal: this.signal, timeoutMs: NAMING_MS_MAX };
     const { identity } = this.access.fetching.ports;
     const peers = this.#located.peers.filter(({ fingerprint }) => fingerprint !== identity.fingerprint);

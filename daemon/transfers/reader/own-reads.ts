@@ -3,46 +3,46 @@
 import type { Logger } from 'pino';
 import { MtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
 import { Bundles } from './bundles.ts';
 import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
-import type { ReadAccess, Wait } from './ports.ts';
+import type { ReadAccess, ReadOptions } from './ports.ts';
 import { dropPurged } from './purged-slices.ts';
 import { Reader } from './reader.ts';
 import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
 import { Thumbnails } from './thumbnails.ts';
 
-export interface OwnReadsParts {
+export interface OwnReadsDeps {
   readonly access: ReadAccess;
   readonly client: TrackerClient;
   readonly directory: string;
-  readonly settings: SettingsStore;
+  readonly settings: SettingsTable;
   readonly log: Logger;
 }
 
-export class OwnReads {
+export class DaemonReader {
   readonly reader: Reader;
   readonly #bundles: Bundles;
   readonly #thumbnails: Thumbnails;
-  readonly #parts: OwnReadsParts;
+  readonly #deps: OwnReadsDeps;
 
-  constructor(parts: OwnReadsParts) {
-    const { directory, settings, log } = parts;
+  constructor(deps: OwnReadsDeps) {
+    const { directory, settings, log } = deps;
     const sizeBytesMax = settings.get('cache_bytes') ?? CACHE_BYTES_DEFAULT;
-    this.#parts = parts;
+    this.#deps = deps;
     this.reader = new Reader(new SliceCache({ directory, sizeBytesMax, log }));
     this.#bundles = new Bundles(this.reader);
     this.#thumbnails = new Thumbnails(this.reader, log);
   }
 
   tree(options: Pick<GroupTreeOptions, 'groupId' | 'revision' | 'timeoutMs'>): GroupTree {
-    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#parts.access });
+    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#deps.access });
   }
 
   /** Returns the thumbnail of the file's current version, or null if it has none. */
-  async thumbnail(groupId: string, path: string, wait: Wait & { isLarge: boolean }): Promise<Buffer | null> {
+  async thumbnail(groupId: string, path: string, wait: ReadOptions & { isLarge: boolean }): Promise<Buffer | null> {
     const file = await this.tree({ groupId, revision: null, timeoutMs: wait.timeoutMs }).find(path, wait.signal);
-    return await this.#thumbnails.of(file, { access: this.#parts.access, groupId, requester: groupId, ...wait });
+    return await this.#thumbnails.of(file, { access: this.#deps.access, groupId, requester: groupId, ...wait });
   }
 
   close(): void {
@@ -54,9 +54,9 @@ export class OwnReads {
   async resizeCache(sizeBytes: number): Promise<void> {
     await this.reader.cache.resize(sizeBytes);
     try {
-      this.#parts.settings.set('cache_bytes', sizeBytes);
+      this.#deps.settings.set('cache_bytes', sizeBytes);
     } catch (error) {
-      this.#parts.log.warn({ err: error }, 'the size of the cache could not be stored');
+      this.#deps.log.warn({ err: error }, 'the size of the cache could not be stored');
     }
   }
 
@@ -65,7 +65,7 @@ export class OwnReads {
   }
 
   onPurged(groupId: string): void {
-    void dropPurged(this.reader, this.#parts.client, groupId);
+    void dropPurged(this.reader, this.#deps.client, groupId);
   }
 
   /**

@@ -4,7 +4,7 @@ import type { PathRow, RemoteHolderRow } from '../../../codec/tracker/path-rpc.t
 import type { VersionRef } from '../../network/flow/ports.ts';
 import type { FetchContext } from '../fetch/context.ts';
 
-export interface Wait {
+export interface ReadOptions {
   readonly signal: AbortSignal;
   /** The timeout for each response of the trackers, and for each wait for a seeder. */
   readonly timeoutMs: number;
@@ -19,9 +19,9 @@ export interface GroupPath {
 
 /** The reads of codec/tracker/path-rpc.ts. */
 export interface PathPort {
-  findEntry(at: GroupPath, wait: Wait): Promise<{ revision: number; entry: PathRow | null }>;
-  listDirectory(at: GroupPath, from: string | null, wait: Wait): Promise<{ entries: PathRow[]; next: string | null }>;
-  listHolders(file: VersionRef, wait: Wait): Promise<RemoteHolderRow[]>;
+  findEntry(at: GroupPath, wait: ReadOptions): Promise<{ revision: number; entry: PathRow | null }>;
+  listDirectory(at: GroupPath, from: string | null, wait: ReadOptions): Promise<{ entries: PathRow[]; next: string | null }>;
+  listHolders(file: VersionRef, wait: ReadOptions): Promise<RemoteHolderRow[]>;
 }
 
 /**

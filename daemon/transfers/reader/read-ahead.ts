@@ -61,7 +61,7 @@ export class ReadAhead {
     return Buffer.from(memory ?? Buffer.allocUnsafeSlow(sliceSize).buffer, 0, size);
   }
 
-  give({ buffer }: Buffer): void {
+  recycle({ buffer }: Buffer): void {
     if (this.#freeBytes >= AHEAD_BYTES_MAX) return;
     this.#freeBytes += buffer.byteLength;
     getOrInsert(this.#free, buffer.byteLength, () => []).push(buffer);
@@ -98,7 +98,7 @@ export class ReadAhead {
         await unlessAborted(stream.consume(index, bytes), signal);
         window.isSlow = performance.now() - window.consumingSinceMs > SLOW_CONSUMER_MS;
         window.consumingSinceMs = Infinity;
-        this.give(bytes);
+        this.recycle(bytes);
       }
     } finally {
       this.#shed(window);
@@ -127,7 +127,7 @@ export class ReadAhead {
     window.sizeBytes = WINDOW_BYTES_FIRST;
     for (const { demand, bytes, isReady } of window.ahead.splice(0)) {
       demand.level = 'none';
-      const settled = bytes.then((buffer) => this.give(buffer)).catch(() => {});
+      const settled = bytes.then((buffer) => this.recycle(buffer)).catch(() => {});
       if (isReady) this.#aheadBytes -= window.sliceSize;
       else void settled.then(() => (this.#aheadBytes -= window.sliceSize));
     }

@@ -12,7 +12,7 @@ import { locate } from '../fetch/locating.ts';
 import { Bans } from './bans.ts';
 import { LocalFiles } from './local-files.ts';
 import { OpenContent } from './open-content.ts';
-import { type ContentRef, type ReadAccess, versionRefOf, type Wait } from './ports.ts';
+import { type ContentRef, type ReadAccess, versionRefOf, type ReadOptions } from './ports.ts';
 import { ReadAhead } from './read-ahead.ts';
 import type { CachedContent, SliceCache } from './slice-cache.ts';
 import { SliceLoader } from './slice-loader.ts';
@@ -26,7 +26,7 @@ const LINGER_MS = 5_000;
  */
 const LINGERING_MAX = 8;
 /** The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within the timeout. */
-const PATIENCE_SHARE = 0.8;
+const SEEDER_WAIT_SHARE = 0.8;
 /** A range of more than half the cache would only evict everything else, and then itself. This much of its start is cached. */
 const SCAN_CACHED_BYTES = 16 * 1024 * 1024;
 /** Starting the verifying thread costs as much as hashing this many bytes. */
@@ -58,7 +58,7 @@ export class Reader {
   }
 
   /** Streams a verified range of a content to `sink`, like `FileTree.read` (codec/content/file-tree.ts). */
-  read(access: ReadAccess, ref: ContentRef, range: ReadRange, sink: ByteSink, wait: Wait): Promise<void> {
+  read(access: ReadAccess, ref: ContentRef, range: ReadRange, sink: ByteSink, wait: ReadOptions): Promise<void> {
     return this.#using(access, ref, wait, async (opened) => {
       if (range.first + range.length > opened.content.manifest.size) {
         throw new MtError('INVALID_ARGUMENT', 'The range is outside the file');
@@ -68,7 +68,7 @@ export class Reader {
   }
 
   /** Returns a content's manifest. @throws MtError unless the session may read the content now. */
-  manifest(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Manifest> {
+  manifest(access: ReadAccess, ref: ContentRef, wait: ReadOptions): Promise<Manifest> {
     return this.#using(access, ref, wait, async ({ content }) => content.manifest);
   }
 
@@ -76,7 +76,7 @@ export class Reader {
   whileAllowed<T>(
     access: ReadAccess,
     ref: ContentRef,
-    wait: Wait,
+    wait: ReadOptions,
     work: (allowed: AbortSignal) => Promise<T>,
   ): Promise<T> {
     return this.#using(access, ref, wait, ({ content }) => work(content.signal));
@@ -105,7 +105,7 @@ export class Reader {
     for (const { content } of this.#opened) if (matches(content.ref)) content.end(error);
   }
 
-  async #stream({ content, loader }: Opened, range: ReadRange, sink: ByteSink, wait: Wait): Promise<void> {
+  async #stream({ content, loader }: Opened, range: ReadRange, sink: ByteSink, wait: ReadOptions): Promise<void> {
     const { first, length, skipsCache } = range;
     const local = new LocalFiles(content.openLocal());
     const done = new AbortController();
@@ -116,7 +116,7 @@ export class Reader {
     const isCached = (index: number) => halfCache > 0 && index * sliceSize < cachedEnd;
     const plan = {
       local,
-      patienceMs: PATIENCE_SHARE * wait.timeoutMs,
+      stallTimeoutMs: SEEDER_WAIT_SHARE * wait.timeoutMs,
       signal,
       isCached,
       isLong: length >= LONG_READ_BYTES_MIN,
@@ -138,7 +138,7 @@ export class Reader {
     }
   }
 
-  async #using<T>(access: ReadAccess, ref: ContentRef, wait: Wait, use: (opened: Opened) => Promise<T>): Promise<T> {
+  async #using<T>(access: ReadAccess, ref: ContentRef, wait: ReadOptions, use: (opened: Opened) => Promise<T>): Promise<T> {
     const opened = await this.#acquire(access, ref, wait);
     try {
       return await use(opened);
@@ -148,7 +148,7 @@ export class Reader {
   }
 
   /** Has the trackers authorise the session for the content, opens it if needed, and counts one more user of it. */
-  async #acquire(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<Opened> {
+  async #acquire(access: ReadAccess, ref: ContentRef, wait: ReadOptions): Promise<Opened> {
     const { trackers } = access.fetching.ports;
     const opening = { ref, refusal: null };
     this.#opening.add(opening);

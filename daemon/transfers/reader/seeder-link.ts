@@ -5,8 +5,8 @@ import type { Manifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { DownloadBudget } from '../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../network/peer/connection/frame-reader.ts';
-import type { LinkOwner, PeerLink } from '../../network/peer/connection/peer-link.ts';
-import { WAITING_MAX } from '../../network/peer/swarm/delta-server.ts';
+import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-link.ts';
+import { DELTA_REQUESTS_MAX } from '../../network/peer/swarm/delta-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
@@ -17,14 +17,14 @@ import type { Slice } from './slices.ts';
  * the delay of a seek.
  */
 const IN_FLIGHT_MS = 250;
-const REQUESTS_MAX = WAITING_MAX / 2;
+const REQUESTS_MAX = DELTA_REQUESTS_MAX / 2;
 /** Fewer bytes than this are no progress, so that a seeder cannot keep a read alive with a trickle. */
 const PROGRESS_BYTES_MIN = 4 * 1024;
 /** The weight that earlier slices keep with each new one. */
 const SPEED_DECAY = 0.75;
 
 /** A seeder's speed, as a moving average over its slices. An untried seeder counts as 10 MB/s. */
-export class Speed {
+export class SeederSpeed {
   #bytes = 100_000;
   #ms = 10;
 
@@ -43,9 +43,9 @@ export interface SliceRequest {
   readonly into: Buffer;
 }
 
-export interface SeederLinkParts<R> {
+export interface SeederConnectionDeps<R> {
   readonly manifest: Manifest;
-  readonly speed: Speed;
+  readonly speed: SeederSpeed;
   readonly budget: DownloadBudget;
   readonly resources: Pick<SwarmResources, 'downLimiter' | 'downMeter'>;
   /** Called when the seeder has more pieces, or capacity for more requests. */
@@ -55,11 +55,11 @@ export interface SeederLinkParts<R> {
   readonly onClose: (unanswered: R[], error: MtError) => void;
 }
 
-export class SeederLink<R extends SliceRequest> implements LinkOwner {
-  readonly link: PeerLink;
+export class SeederConnection<R extends SliceRequest> implements ConnectionOwner {
+  readonly connection: PeerConnection;
   /** When content last came, by performance.now(). */
   progressAtMs = -Infinity;
-  readonly #parts: SeederLinkParts<R>;
+  readonly #parts: SeederConnectionDeps<R>;
   readonly #requests: R[] = [];
   #have: Bitfield | null = null;
   #pendingBytes = 0;
@@ -68,19 +68,19 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
    * oldest.
    */
   #receivedBytes = 0;
-  #heardBytes = 0;
+  #wireBytes = 0;
   #beganMs = 0;
   #uncreditedBytes = 0;
 
-  constructor(link: PeerLink, parts: SeederLinkParts<R>) {
-    this.link = link;
+  constructor(connection: PeerConnection, parts: SeederConnectionDeps<R>) {
+    this.connection = connection;
     this.#parts = parts;
-    link.owner = this;
+    connection.owner = this;
   }
 
   /** Whether its release can send ranges of this content's pieces. */
   get isCapable(): boolean {
-    const { ranges, describes } = this.link.welcome;
+    const { ranges, describes } = this.connection.welcome;
     return ranges === true || (describes === true && this.#parts.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX);
   }
 
@@ -88,8 +88,8 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     return this.#requests;
   }
 
-  get hasRoom(): boolean {
-    const bytesMax = this.#parts.speed.bytesPerMs * (IN_FLIGHT_MS + 2 * (this.link.rttMs ?? 0));
+  get hasCapacity(): boolean {
+    const bytesMax = this.#parts.speed.bytesPerMs * (IN_FLIGHT_MS + 2 * (this.connection.rttMs ?? 0));
     return this.#requests.length < REQUESTS_MAX && this.#pendingBytes < bytesMax;
   }
 
@@ -105,28 +105,28 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
   /** Returns how long the oldest request has taken, and will still take at its speed so far. */
   timing(nowMs: number): { elapsedMs: number; remainingMs: number } {
     const elapsedMs = nowMs - this.#beganMs;
-    const remainingBytes = this.#requests[0]!.slice.size - this.#heardBytes;
-    return { elapsedMs, remainingMs: (remainingBytes * elapsedMs) / Math.max(1, this.#heardBytes) };
+    const remainingBytes = this.#requests[0]!.slice.size - this.#wireBytes;
+    return { elapsedMs, remainingMs: (remainingBytes * elapsedMs) / Math.max(1, this.#wireBytes) };
   }
 
   request(request: R): void {
     const { piece, offset, size } = request.slice;
     if (this.#requests.push(request) === 1) this.#beginNext();
     this.#pendingBytes += size;
-    this.link.tell({ type: 'parts', piece, parts: [[offset, size]] });
+    this.connection.sendExtension({ type: 'parts', piece, parts: [[offset, size]] });
   }
 
   /** Closes the connection, which is the only way to withdraw its requests, and remembers how slow it was. */
   abandon(nowMs: number): void {
-    this.#parts.speed.add({ bytes: this.#heardBytes, ms: nowMs - this.#beganMs }, 0);
-    this.link.close(new MtError('TIMEOUT', 'It sends too slowly'));
+    this.#parts.speed.add({ bytes: this.#wireBytes, ms: nowMs - this.#beganMs }, 0);
+    this.connection.close(new MtError('TIMEOUT', 'It sends too slowly'));
   }
 
-  onMessage(link: PeerLink, message: PieceMessage): void {
+  onMessage(connection: PeerConnection, message: PieceMessage): void {
     const { pieceCount } = this.#parts.manifest;
     if (message.type === 'bitfield') {
       this.#have = Bitfield.fromBytes(message.bytes, pieceCount);
-      if (!this.#have) return link.fail(new MtError('PROTOCOL', 'bitfield: it does not fit the file'));
+      if (!this.#have) return connection.fail(new MtError('PROTOCOL', 'bitfield: it does not fit the file'));
     } else if (message.type === 'have') {
       for (const piece of message.pieces) if (piece < pieceCount) this.#have?.set(piece);
     } else return;
@@ -137,7 +137,7 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
    * Returns a block's destination in the oldest request's buffer.
    * @throws MtError PROTOCOL, which closes the connection.
    */
-  onBlock(_link: PeerLink, { piece, offset, size }: BlockHeader): Buffer {
+  onBlock(_connection: PeerConnection, { piece, offset, size }: BlockHeader): Buffer {
     const request = this.#requests[0];
     const at = this.#receivedBytes;
     if (request?.slice.piece !== piece || request.slice.offset + at !== offset || at + size > request.slice.size) {
@@ -146,7 +146,7 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     return request.into.subarray(at, at + size);
   }
 
-  onBlockEnd(_link: PeerLink, { size }: BlockHeader): void {
+  onBlockEnd(_connection: PeerConnection, { size }: BlockHeader): void {
     this.#receivedBytes += size;
     this.#pendingBytes -= size;
     if (this.#receivedBytes === this.#requests[0]!.slice.size) {
@@ -162,29 +162,29 @@ export class SeederLink<R extends SliceRequest> implements LinkOwner {
     return this.#parts.resources.downLimiter.rate > 0;
   }
 
-  onContent(link: PeerLink, bytes: number): void {
+  onContent(connection: PeerConnection, bytes: number): void {
     const nowMs = performance.now();
-    this.#heardBytes += bytes;
+    this.#wireBytes += bytes;
     this.#uncreditedBytes += bytes;
     if (this.#uncreditedBytes >= PROGRESS_BYTES_MIN) {
       this.#uncreditedBytes = 0;
       this.progressAtMs = nowMs;
     }
     this.#parts.resources.downMeter.add(bytes, nowMs);
-    this.#parts.budget.pay(link, bytes);
+    this.#parts.budget.charge(connection, bytes);
   }
 
   isSlow(): boolean {
     return this.#requests.length > 0;
   }
 
-  onClose(_link: PeerLink, error: MtError): void {
+  onClose(_connection: PeerConnection, error: MtError): void {
     this.#parts.onClose(this.#requests.splice(0), error);
   }
 
   #beginNext(): void {
     this.#receivedBytes = 0;
-    this.#heardBytes = 0;
+    this.#wireBytes = 0;
     this.#beganMs = performance.now();
   }
 }

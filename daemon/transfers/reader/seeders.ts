@@ -7,13 +7,13 @@ import type { Manifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
 import { DownloadBudget } from '../../network/peer/connection/download-budget.ts';
-import type { PeerLink } from '../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../network/peer/connection/peer-link.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import { Sources } from '../fetch/sources.ts';
 import { type ContentRef, versionRefOf } from './ports.ts';
 import type { Demand } from './read-ahead.ts';
-import { SeederLink, type SliceRequest, Speed } from './seeder-link.ts';
+import { SeederConnection, type SliceRequest, SeederSpeed } from './seeder-link.ts';
 
 const CHECK_INTERVAL_MS = 100;
 /** A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast. */
@@ -35,7 +35,7 @@ export interface Affinity {
 export interface SliceFetch extends SliceRequest {
   readonly demand: Demand;
   /** How long it may wait while no seeder of its piece makes progress. */
-  readonly patienceMs: number;
+  readonly stallTimeoutMs: number;
   readonly affinity?: Affinity;
 }
 
@@ -46,12 +46,12 @@ interface Job extends SliceFetch {
 }
 
 /** No seeder delivered a slice. */
-export class Unavailable extends Error {
+export class SliceUnavailable extends Error {
   /** The users whose daemons the trackers list as online, with what went wrong. */
   readonly problems: ReadonlyMap<string, 'outdated' | 'silent' | MtError>;
   readonly hasWaited: boolean;
 
-  constructor(problems: Unavailable['problems'], hasWaited: boolean) {
+  constructor(problems: SliceUnavailable['problems'], hasWaited: boolean) {
     super('no seeder delivered the slice');
     this.problems = problems;
     this.hasWaited = hasWaited;
@@ -74,8 +74,8 @@ export class Seeders {
   readonly #sources: Sources;
   readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS);
   /** By fingerprint. A speed outlives its connection. */
-  readonly #links = new Map<string, SeederLink<Job>>();
-  readonly #speeds = new Map<string, Speed>();
+  readonly #connections = new Map<string, SeederConnection<Job>>();
+  readonly #speeds = new Map<string, SeederSpeed>();
   /** Not requested from anybody yet, oldest first. */
   readonly #queue: Job[] = [];
   /** A seeder that has gone may be restarting, so it is waited for. */
@@ -88,15 +88,15 @@ export class Seeders {
     this.#budget = new DownloadBudget(context.resources.downLimiter);
     const file = versionRefOf(content);
     const onTicket = (ticket: Uint8Array): void => {
-      for (const { link } of this.#links.values()) link.sendTicket(ticket);
+      for (const { connection } of this.#connections.values()) connection.sendTicket(ticket);
     };
-    const onLink = (link: PeerLink): void => this.#adopt(link, isBanned);
+    const onConnected = (connection: PeerConnection): void => this.#adopt(connection, isBanned);
     const options = { file, manifestHash: file.manifestHash, onlyUser: null, isForRanges: true, takesRuns: true };
-    this.#sources = new Sources(context, { ...options, isBanned, onLink, onTicket, onRefused }, located);
+    this.#sources = new Sources(context, { ...options, isBanned, onConnected, onTicket, onRefused }, located);
   }
 
   get isConnected(): boolean {
-    return this.#links.size > 0;
+    return this.#connections.size > 0;
   }
 
   get isIdle(): boolean {
@@ -117,24 +117,24 @@ export class Seeders {
 
   /** Closes the connection to a seeder that has just been banned. */
   disconnect(fingerprint: string): void {
-    this.#links.get(fingerprint)?.link.close();
+    this.#connections.get(fingerprint)?.connection.close();
   }
 
   close(): void {
     this.#isClosed = true;
     clearInterval(this.#timer);
     this.#sources.close();
-    for (const { link } of this.#links.values()) link.close();
+    for (const { connection } of this.#connections.values()) connection.close();
     for (const job of this.#queue.splice(0)) job.result.reject(cancelled());
   }
 
-  #adopt(link: PeerLink, isBanned: SeedersOptions['isBanned']): void {
-    const { fingerprint, userId } = link;
+  #adopt(connection: PeerConnection, isBanned: SeedersOptions['isBanned']): void {
+    const { fingerprint, userId } = connection;
     // A direct connection replaces a relayed one.
-    this.#links.get(fingerprint)?.link.close();
-    const speed = this.#speeds.get(fingerprint) ?? new Speed();
+    this.#connections.get(fingerprint)?.connection.close();
+    const speed = this.#speeds.get(fingerprint) ?? new SeederSpeed();
     this.#speeds.set(fingerprint, speed);
-    const seeder = new SeederLink<Job>(link, {
+    const seeder = new SeederConnection<Job>(connection, {
       manifest: this.#manifest,
       speed,
       budget: this.#budget,
@@ -142,24 +142,24 @@ export class Seeders {
       onChange: () => this.#dispatch(),
       onArrived: (job) => job.result.resolve({ userId, fingerprint }),
       onClose: (unanswered, error) => {
-        this.#links.delete(fingerprint);
+        this.#connections.delete(fingerprint);
         this.#hasLostSeeder ||= !isBanned(fingerprint);
         if (unanswered[0]) unanswered[0].losses++;
         this.#queue.unshift(...unanswered);
         if (this.#isClosed) return;
-        this.#sources.lost(link, error);
+        this.#sources.onConnectionLost(connection, error);
         this.#dispatch();
       },
     });
-    this.#links.set(fingerprint, seeder);
-    if (isBanned(fingerprint)) return link.close();
+    this.#connections.set(fingerprint, seeder);
+    if (isBanned(fingerprint)) return connection.close();
     // Claiming every piece keeps the seeder from offering any.
-    link.send({ type: 'bitfield', bytes: Bitfield.full(this.#manifest.pieceCount).toBytes() });
+    connection.send({ type: 'bitfield', bytes: Bitfield.full(this.#manifest.pieceCount).toBytes() });
   }
 
   /** Requests what fits. A slice that a reader waits for goes before any read-ahead. */
   #dispatch(): void {
-    const isHopeless = this.#links.size === 0 && this.#sources.known === 0 && !this.#hasLostSeeder;
+    const isHopeless = this.#connections.size === 0 && this.#sources.knownCount === 0 && !this.#hasLostSeeder;
     const rank = ({ demand }: Job) => Number(demand.level !== 'awaited');
     for (const job of this.#queue.splice(0).sort((a, b) => rank(a) - rank(b))) {
       if (job.demand.level === 'none') job.result.reject(cancelled());
@@ -169,17 +169,17 @@ export class Seeders {
   }
 
   #assign(job: Job): boolean {
-    const bound = this.#links.get(job.affinity?.fingerprint ?? '');
+    const bound = this.#connections.get(job.affinity?.fingerprint ?? '');
     const seeder = bound?.has(job.slice) ? bound : this.#quickest(job);
-    if (!seeder?.hasRoom) return false;
-    if (job.affinity) job.affinity.fingerprint = seeder.link.fingerprint;
+    if (!seeder?.hasCapacity) return false;
+    if (job.affinity) job.affinity.fingerprint = seeder.connection.fingerprint;
     seeder.request(job);
     return true;
   }
 
-  #quickest({ slice }: Job, except?: SeederLink<Job>): SeederLink<Job> | null {
-    let best: SeederLink<Job> | null = null;
-    for (const seeder of this.#links.values()) {
+  #quickest({ slice }: Job, except?: SeederConnection<Job>): SeederConnection<Job> | null {
+    let best: SeederConnection<Job> | null = null;
+    for (const seeder of this.#connections.values()) {
       if (seeder !== except && seeder.has(slice) && (!best || seeder.msUntil(slice) < best.msUntil(slice)))
         best = seeder;
     }
@@ -188,18 +188,18 @@ export class Seeders {
 
   #check(): void {
     const nowMs = performance.now();
-    for (const seeder of [...this.#links.values()]) {
+    for (const seeder of [...this.#connections.values()]) {
       // This side has paused it, for the download limit.
-      if (seeder.link.isPaused) seeder.progressAtMs = nowMs;
+      if (seeder.connection.isPaused) seeder.progressAtMs = nowMs;
       else if (seeder.requests.length > 0 && this.#isFarBehind(seeder, nowMs)) seeder.abandon(nowMs);
     }
-    const requested = [...this.#links.values()].flatMap((seeder) => seeder.requests);
+    const requested = [...this.#connections.values()].flatMap((seeder) => seeder.requests);
     const late = new Set([...requested, ...this.#queue].filter((job) => this.#isLate(job, nowMs)));
     if (late.size > 0) this.#fail(late, nowMs);
     this.#dispatch();
   }
 
-  #isFarBehind(seeder: SeederLink<Job>, nowMs: number): boolean {
+  #isFarBehind(seeder: SeederConnection<Job>, nowMs: number): boolean {
     const job = seeder.requests[0]!;
     const { elapsedMs, remainingMs } = seeder.timing(nowMs);
     const otherMs = this.#quickest(job, seeder)?.msUntil(job.slice) ?? Infinity;
@@ -207,10 +207,10 @@ export class Seeders {
   }
 
   #isLate(job: Job, nowMs: number): boolean {
-    for (const seeder of this.#links.values()) {
+    for (const seeder of this.#connections.values()) {
       if (seeder.has(job.slice)) job.progressAtMs = Math.max(job.progressAtMs, seeder.progressAtMs);
     }
-    return nowMs - job.progressAtMs > job.patienceMs;
+    return nowMs - job.progressAtMs > job.stallTimeoutMs;
   }
 
   #fail(late: ReadonlySet<Job>, nowMs: number): void {
@@ -218,17 +218,17 @@ export class Seeders {
     for (const job of late) job.losses = LOSSES_MAX;
     for (const job of late) job.result.reject(error);
     // Their connections end in this same turn, before anybody can reuse the buffers.
-    for (const seeder of [...this.#links.values()]) {
+    for (const seeder of [...this.#connections.values()]) {
       if (seeder.requests.some((job) => late.has(job))) seeder.abandon(nowMs);
     }
   }
 
-  #unavailable(hasWaited: boolean): Unavailable {
+  #unavailable(hasWaited: boolean): SliceUnavailable {
     const problems = new Map<string, 'outdated' | 'silent' | MtError>();
     for (const { userId, error } of this.#sources.failures()) problems.set(userId, error);
-    for (const { link, isCapable } of this.#links.values())
-      problems.set(link.userId, isCapable ? 'silent' : 'outdated');
-    return new Unavailable(problems, hasWaited);
+    for (const { connection, isCapable } of this.#connections.values())
+      problems.set(connection.userId, isCapable ? 'silent' : 'outdated');
+    return new SliceUnavailable(problems, hasWaited);
   }
 }
 

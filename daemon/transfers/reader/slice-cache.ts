@@ -21,7 +21,7 @@ const WARNING_INTERVAL_MS = 3_600_000;
 export type CachedContent = Pick<ContentRef, 'groupId' | 'hash'>;
 
 /** A slice's index, or the thumbnail or large copy of the file at this offset (thumbnails.ts). */
-export type Part = number | `${'t' | 'l'}${number}`;
+export type CachePart = number | `${'t' | 'l'}${number}`;
 
 interface Write {
   readonly size: number;
@@ -78,13 +78,13 @@ export class SliceCache {
   }
 
   /** As `get`, for a part whose size is not known. */
-  async getWhole(content: CachedContent, part: Part): Promise<Buffer | null> {
+  async getWhole(content: CachedContent, part: CachePart): Promise<Buffer | null> {
     const path = await this.#use(nameOf(content, part));
     return path === null ? null : await readFile(path).catch(() => null);
   }
 
   /** Stores a slice in place of what is here, unless it is larger than the cache. @throws MtError DISK_FULL, PERMISSION */
-  async put(content: CachedContent, part: Part, bytes: Buffer): Promise<void> {
+  async put(content: CachedContent, part: CachePart, bytes: Buffer): Promise<void> {
     const name = nameOf(content, part);
     if (countedSize(bytes.length) > this.#sizeBytesMax) return;
     this.#forget(name);
@@ -235,7 +235,7 @@ function countedSize(size: number): number {
 }
 
 /** Returns a part's file name. The group is in hex, since some disks ignore case. */
-function nameOf({ groupId, hash }: CachedContent, part: Part): string {
+function nameOf({ groupId, hash }: CachedContent, part: CachePart): string {
   return `${Buffer.from(groupId).toString('hex')}-${hash}-${part}`;
 }
 

@@ -20,7 +20,7 @@ const MIXED_FAILURES_MAX = 3;
 /** What differs between the reads of one content. */
 export interface ReadPlan {
   readonly local: AsyncIterable<PieceFile>;
-  readonly patienceMs: number;
+  readonly stallTimeoutMs: number;
   readonly signal: AbortSignal;
   /** It is long enough to be worth starting the verifying thread. */
   readonly isLong: boolean;
@@ -29,7 +29,7 @@ export interface ReadPlan {
 }
 
 /** Fills `into` with unverified bytes. @returns false if it does not have them. */
-type Place = (slice: Slice, into: Buffer, demand: Demand) => Promise<boolean>;
+type SliceSource = (slice: Slice, into: Buffer, demand: Demand) => Promise<boolean>;
 
 class NotThere extends Error {}
 
@@ -74,7 +74,7 @@ export class SliceLoader {
       if ((await place(slice, into, demand)) && (await matches())) return;
     }
     for (;;) {
-      const sender = await this.#content.fetch({ slice, into, demand, patienceMs: plan.patienceMs });
+      const sender = await this.#content.fetch({ slice, into, demand, stallTimeoutMs: plan.stallTimeoutMs });
       if (await matches()) break;
       this.#content.ban(sender);
     }
@@ -91,7 +91,7 @@ export class SliceLoader {
     return access.fetching.resources.disk.match(bytes, pieceSha256(manifest, piece));
   }
 
-  async *#placesOf({ local }: ReadPlan): AsyncGenerator<Place> {
+  async *#placesOf({ local }: ReadPlan): AsyncGenerator<SliceSource> {
     for await (const file of local) yield ({ position }, into) => file.tryRead(into, position);
     yield ({ index }, into) => this.#cache.get(this.#content.ref, index, into);
   }
@@ -125,8 +125,8 @@ export class SliceLoader {
     for (let mixedFailures = 0; ; ) {
       const senders = new Map<string, Sender>();
       const affinity: Affinity = { fingerprint: null };
-      const seeder: Place = async (slice, into, demand) => {
-        const sender = await this.#content.fetch({ slice, into, demand, affinity, patienceMs: plan.patienceMs });
+      const seeder: SliceSource = async (slice, into, demand) => {
+        const sender = await this.#content.fetch({ slice, into, demand, affinity, stallTimeoutMs: plan.stallTimeoutMs });
         senders.set(sender.fingerprint, sender);
         if (fits) await this.#store(slice, into);
         if (fits && !plan.isCached(slice.index)) this.#staged.add(slice.index);
@@ -143,7 +143,7 @@ export class SliceLoader {
    * Hashes a piece from one source into its proof.
    * @returns null if the source lacks a slice, or the piece is wrong there.
    */
-  async #scan(piece: number, place: Place, signal: AbortSignal): Promise<PieceProof | null> {
+  async #scan(piece: number, place: SliceSource, signal: AbortSignal): Promise<PieceProof | null> {
     const { manifest } = this.#content;
     const load = (index: number, demand: Demand) => {
       const slice = sliceAt(manifest, index);
@@ -163,7 +163,7 @@ export class SliceLoader {
       await fill(into);
       return into;
     } catch (error) {
-      this.#memory.give(into);
+      this.#memory.recycle(into);
       throw error;
     }
   }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { isHeic } from '../../../codec/http/pictures.ts';
-import { ownProgram } from '../../../codec/system/base/own-files.ts';
+import { ownProgramArgument } from '../../../codec/system/base/own-files.ts';
 import { workerUrl } from '../../../codec/system/process/thread.ts';
 import { convertHeic } from './heic.ts';
 import { type DecodeOptions, readFrames, writeFrame } from './thumbnail-frames.ts';
@@ -21,7 +21,7 @@ export interface DecoderTimes {
   readonly idleMs: number;
 }
 
-export class Decoder {
+export class ThumbnailDecoder {
   readonly #log: Logger;
   readonly #times: DecoderTimes;
   #process: DecoderProcess | null = null;
@@ -95,7 +95,7 @@ class DecoderProcess {
   readonly #frames: AsyncGenerator<Buffer, undefined>;
 
   constructor() {
-    const program = ownProgram('thumbnail-worker', () => fileURLToPath(workerUrl('thumbnail-worker', import.meta.url)));
+    const program = ownProgramArgument('thumbnail-worker', () => fileURLToPath(workerUrl('thumbnail-worker', import.meta.url)));
     this.child = spawn(process.execPath, [program], { windowsHide: true });
     const note = (text: unknown): void => {
       this.stderr = `${this.stderr}${text}`.slice(-STDERR_LENGTH_MAX);

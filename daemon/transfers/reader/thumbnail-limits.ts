@@ -28,7 +28,7 @@ export const THUMBNAIL_BYTES_MAX = 1024 * 1024;
  * The number of pictures in memory: one is decoded while the next are fetched. A requester with a slow holder leaves a
  * permit for the others.
  */
-export const TURNS = { total: 3, each: 2 } as const;
+export const THUMBNAIL_CONCURRENCY = { total: 3, each: 2 } as const;
 /** A picture that failed is not tried again for this long. A busy computer may have been the reason, so it is not for good. */
 export const FAILURE_MS = 10 * 60_000;
 export const FAILURES_MAX = 10_000;

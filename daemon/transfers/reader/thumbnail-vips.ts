@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import threads from 'node:worker_threads';
 import type Vips from 'wasm-vips';
-import { IS_SINGLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
+import { IS_SINGLE_EXECUTABLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
 
 const PAGE_SIZE = 64 * 1024;
 
@@ -56,6 +56,6 @@ export function loadVips(memoryBytesMax: number): Promise<typeof Vips> {
 function readVipsFile(name: string): Buffer {
   const replacement = process.env.MT_VIPS_DIR;
   if (replacement) return readFileSync(join(replacement, name));
-  const installed = IS_SINGLE ? '' : dirname(createRequire(import.meta.url).resolve('wasm-vips'));
+  const installed = IS_SINGLE_EXECUTABLE ? '' : dirname(createRequire(import.meta.url).resolve('wasm-vips'));
   return readOwnFile(`vips/${name}`, join(installed, name));
 }

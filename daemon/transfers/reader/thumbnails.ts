@@ -4,23 +4,23 @@
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import { contentGone, type FileNode, type TreeNode, versionTagOf } from '../../../codec/content/file-tree.ts';
-import type { ThumbnailAnswer } from '../../../codec/control/read-api.ts';
+import { contentGoneError, type FileNode, type TreeNode, versionTagOf } from '../../../codec/content/file-tree.ts';
+import type { ThumbnailResult } from '../../../codec/control/read-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { mayHaveThumbnail } from '../../../codec/http/pictures.ts';
-import { upTo } from '../../../codec/maps.ts';
+import { lruLimit } from '../../../codec/maps.ts';
 import { FairSemaphore } from './fair-semaphore.ts';
 import { findHeicDecoder } from './heic.ts';
-import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { ContentRef, ReadAccess, ReadOptions } from './ports.ts';
 import type { Reader } from './reader.ts';
-import type { Part } from './slice-cache.ts';
-import { Decoder } from './thumbnail-decoder.ts';
-import { FAILURE_MS, FAILURES_MAX, TURNS } from './thumbnail-limits.ts';
+import type { CachePart } from './slice-cache.ts';
+import { ThumbnailDecoder } from './thumbnail-decoder.ts';
+import { FAILURE_MS, FAILURES_MAX, THUMBNAIL_CONCURRENCY } from './thumbnail-limits.ts';
 
 /** The cache flushes nothing, so a stored thumbnail begins with its SHA-256. */
 const CHECKSUM_SIZE = 32;
 
-export interface ThumbnailRequest extends Wait {
+export interface ThumbnailRequest extends ReadOptions {
   readonly access: ReadAccess;
   readonly groupId: string;
   /** The key for fair queueing: a user, or a public link. */
@@ -31,15 +31,15 @@ export interface ThumbnailRequest extends Wait {
 
 export class Thumbnails {
   readonly #reader: Reader;
-  readonly #decoder: Decoder;
-  readonly #turns = new FairSemaphore(TURNS);
+  readonly #decoder: ThumbnailDecoder;
+  readonly #semaphore = new FairSemaphore(THUMBNAIL_CONCURRENCY);
   /** By `tagOf`, as is `#making`. */
-  readonly #failed = new LRUCache<string, true>({ ...upTo(FAILURES_MAX), ttl: FAILURE_MS });
+  readonly #failed = new LRUCache<string, true>({ ...lruLimit(FAILURES_MAX), ttl: FAILURE_MS });
   readonly #making = new Map<string, Promise<unknown>>();
 
   constructor(reader: Reader, log: Logger) {
     this.#reader = reader;
-    this.#decoder = new Decoder(log);
+    this.#decoder = new ThumbnailDecoder(log);
   }
 
   /**
@@ -50,7 +50,7 @@ export class Thumbnails {
     if (file.kind !== 'file' || !mayHaveThumbnail(file)) return null;
     // Without a decoder, the file would be fetched for nothing.
     if (/\.hei[cf]$/i.test(file.path) && findHeicDecoder() === null) return null;
-    if (file.availability === 'gone') throw contentGone(file.path);
+    if (file.availability === 'gone') throw contentGoneError(file.path);
     const ref = { groupId: request.groupId, fileName: file.file_name, hash: file.hash };
     const tag = tagOf(file, request);
     return await this.#reader.whileAllowed(request.access, ref, request, async (allowed) => {
@@ -58,7 +58,7 @@ export class Thumbnails {
       if (known !== undefined) return known;
       // Waiting for a holder would only take a permit from pictures that can be read.
       if (file.availability === 'offline') throw new MtError('NO_SEEDERS', 'No computer that has this file is online');
-      return await this.#turns.use(request.requester, AbortSignal.any([request.signal, allowed]), async () => {
+      return await this.#semaphore.use(request.requester, AbortSignal.any([request.signal, allowed]), async () => {
         while (this.#making.has(tag)) await this.#making.get(tag)!.catch(() => {});
         const making = this.#make(ref, file, request, allowed).finally(() => this.#making.delete(tag));
         this.#making.set(tag, making);
@@ -108,11 +108,11 @@ export class Thumbnails {
   }
 }
 
-export function thumbnailAnswerOf(image: Buffer | null, isLarge: boolean): ThumbnailAnswer {
+export function thumbnailResultOf(image: Buffer | null, isLarge: boolean): ThumbnailResult {
   return { image: image?.toString('base64') ?? null, ...(isLarge && { has_heic_decoder: findHeicDecoder() !== null }) };
 }
 
-function partOf({ offset }: FileNode, { isLarge }: ThumbnailRequest): Part {
+function partOf({ offset }: FileNode, { isLarge }: ThumbnailRequest): CachePart {
   return `${isLarge ? 'l' : 't'}${offset}`;
 }
 

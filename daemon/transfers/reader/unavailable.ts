@@ -2,7 +2,7 @@
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import type { RemoteHolderRow } from '../../../codec/tracker/path-rpc.ts';
-import type { Unavailable } from './seeders.ts';
+import type { SliceUnavailable } from './seeders.ts';
 
 const LISTED_MAX = 5;
 const NO_COPY = 'the copy there is changed, damaged or missing';
@@ -13,7 +13,7 @@ export interface SourceFacts {
   /** Users that the trackers list as sources, and those of them that are banned. */
   readonly sources: readonly string[];
   readonly banned: readonly string[];
-  readonly problems: Unavailable['problems'];
+  readonly problems: SliceUnavailable['problems'];
 }
 
 export function unavailableError(fileName: string, facts: SourceFacts): MtError {

@@ -7,7 +7,7 @@ import { decodeManifest, type Manifest } from '../../../codec/content/manifest.t
 import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { isForAnother } from '../../network/trackers/group-identity.ts';
+import { wasGroupRecreated } from '../../network/trackers/group-identity.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
 import type { EarlierCopy } from '../../storage/database/earlier-store.ts';
@@ -22,7 +22,7 @@ const RETRY_MS = 2_000;
 /** Shares compared with a listing in one turn. */
 const COMPARED_AT_ONCE = 200;
 
-export interface AnnouncerParts {
+export interface AnnouncerDeps {
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly log: Logger;
@@ -32,19 +32,19 @@ export interface AnnouncerParts {
 
 /** Announces shares until the trackers know all of them, or `signal` aborts. */
 export async function announceShares(
-  parts: AnnouncerParts,
+  deps: AnnouncerDeps,
   session: StoredSession,
   signal: AbortSignal,
 ): Promise<void> {
-  const { shares } = parts;
-  await parts.lostVersions?.publish(signal);
+  const { shares } = deps;
+  await deps.lostVersions?.publish(signal);
   // The periodic check covers them from then on.
   for (const record of unannounced(shares)) await shares.checkFile(record);
   while (!signal.aborted) {
     const left = unannounced(shares);
     if (left.length === 0) return;
     const waiting = left.filter((record) => !shares.files.problemOf(record));
-    const queue = fastq.promise((record: ShareRecord) => announce(parts, session, record, signal), CONCURRENCY);
+    const queue = fastq.promise((record: ShareRecord) => announce(deps, session, record, signal), CONCURRENCY);
     const done = await Promise.all(waiting.map((record) => queue.push(record)));
     if (done.every(Boolean) && waiting.length === left.length) return;
     await sleep(RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
@@ -65,9 +65,9 @@ function announcedOf(shares: Shares): ShareRecord[] {
 }
 
 /** Forgets shares that were removed from their group while events were missed, and records the newest versions. */
-export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal): Promise<void> {
-  const { client, shares, log } = parts;
-  await parts.lostVersions?.publish(signal);
+export async function forgetRemovedShares(deps: AnnouncerDeps, signal: AbortSignal): Promise<void> {
+  const { client, shares, log } = deps;
+  await deps.lostVersions?.publish(signal);
   // A snapshot: a file shared while the listing is in flight may be missing from it.
   const announced = announcedOf(shares);
   let isComplete = true;
@@ -83,7 +83,7 @@ export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal):
           // A share added while the listing was in flight is newer than the listing.
           if (record && !unlisted.has(record)) continue;
           const here = { share: record, copies: copies.get(file.file_name) ?? [] };
-          if ((await compareVersions(parts, here, file, signal)) && record) unlisted.delete(record);
+          if ((await compareVersions(deps, here, file, signal)) && record) unlisted.delete(record);
         }
       }
       for (const record of unlisted) if (shares.record(record) === record) shares.drop(record);
@@ -111,7 +111,7 @@ interface Listed {
  * @returns whether `share` is still a version of the listed file.
  */
 async function compareVersions(
-  { client, shares }: AnnouncerParts,
+  { client, shares }: AnnouncerDeps,
   { share, copies }: { share: ShareRecord | null; copies: readonly EarlierCopy[] },
   listed: Listed,
   signal: AbortSignal,
@@ -148,7 +148,7 @@ function isContent({ size, sha1 }: Manifest, listed: Listed): boolean {
  * @returns whether the share needs no further announcement.
  */
 async function announce(
-  { client, shares, log }: AnnouncerParts,
+  { client, shares, log }: AnnouncerDeps,
   session: StoredSession,
   record: ShareRecord,
   signal: AbortSignal,
@@ -162,7 +162,7 @@ async function announce(
       await client.command('record_share', { ...ofFile, manifest_hash }, settings);
     } else {
       const manifest = shares.manifestOf(record);
-      if (manifest && (await isForAnother(client, record, settings))) {
+      if (manifest && (await wasGroupRecreated(client, record, settings))) {
         log.warn(
           { group: record.groupId, file: record.fileName },
           'a file was meant for an earlier group of that name',

@@ -65,15 +65,15 @@ export async function waitForCopies(
 /** A wake-up signal that is remembered while nobody waits. */
 class Wakeup {
   #isNotified = false;
-  #answer: (() => void) | null = null;
+  #resolve: (() => void) | null = null;
 
   notify(): void {
     this.#isNotified = true;
-    this.#answer?.();
+    this.#resolve?.();
   }
 
   async wait(): Promise<void> {
-    if (!this.#isNotified) await new Promise<void>((resolve) => (this.#answer = resolve));
+    if (!this.#isNotified) await new Promise<void>((resolve) => (this.#resolve = resolve));
     this.#isNotified = false;
   }
 }
@@ -88,7 +88,7 @@ function tooFew({ groupId, fileName }: FileRef, have: number, wanted: number): M
 }
 
 /** Caches the trackers' last count of files that exist only on this computer. */
-export class OnlyHere {
+export class OnlyHereCache {
   readonly #client: Pick<TrackerClient, 'read'>;
   #last: { readonly userId: string; readonly count: number } | null = null;
 
@@ -101,7 +101,7 @@ export class OnlyHere {
    * @param shares the number of shares. Without any response from the trackers, all count as only here.
    * @param settings null if no tracker is connected.
    */
-  async ask(userId: string | null, shares: number, settings: CallSettings | null): Promise<Overview> {
+  async read(userId: string | null, shares: number, settings: CallSettings | null): Promise<Overview> {
     if (userId === null) return { only_here: 0, files: [], requests: 0 };
     const found = settings && (await this.#client.read('overview', {}, settings).catch(() => null));
     if (found) this.#last = { userId, count: found.only_here };

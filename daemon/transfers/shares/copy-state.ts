@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { closing } from '../../../codec/closing.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
 import type { EarlierCopy } from '../../storage/database/earlier-store.ts';
-import { likelyTree } from '../../storage/disk/tree/same-tree.ts';
+import { matchTreeBySizes } from '../../storage/disk/tree/same-tree.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
     const stats = await lstat(copy.path, { bigint: true });
     if (copy.tree) {
       const isSame = stats.isDirectory() && stats.ino === copy.inode;
-      return isSame && (await likelyTree(copy.path, readTreeIndex(copy.tree))) === null ? 'changed' : 'renumbered';
+      return isSame && (await matchTreeBySizes(copy.path, readTreeIndex(copy.tree))) === null ? 'changed' : 'renumbered';
     }
     const { sizeBytes, mtimeNs } = identityOf(stats);
     return stats.isFile() && sizeBytes === copy.sizeBytes && mtimeNs === copy.mtimeNs ? 'renumbered' : 'changed';

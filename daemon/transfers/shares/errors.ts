@@ -26,7 +26,7 @@ export function unreportedStopError(caught: unknown): MtError {
 }
 
 /** Returns the warning for a finished download that the trackers did not record. @param isShare it will be retried. */
-export function lateWarning(isShare: boolean, caught: unknown): string {
+export function unrecordedDownloadWarning(isShare: boolean, caught: unknown): string {
   const why = caught instanceof MtError ? caught.message : 'the trackers did not answer';
   return isShare
     ? `The file is complete. The trackers do not know yet that others can fetch it from you (${why}); the daemon will tell them.`

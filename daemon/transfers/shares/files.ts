@@ -12,13 +12,13 @@ import type { ShareRecord } from '../../storage/database/share-store.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { damagedAmong } from './records.ts';
 
-export type Problem = 'missing' | 'changed';
+export type FileProblem = 'missing' | 'changed';
 
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const REPORT_DELAY_MS = 2_000;
 
 export class ShareFiles {
-  readonly #problems = new Map<string, Problem>();
+  readonly #problems = new Map<string, FileProblem>();
   /** When files were first missed, on the clock of performance.now(). */
   readonly #goneAtMs = new Map<string, number>();
   /** A note on what is being done about each damaged share. */
@@ -38,7 +38,7 @@ export class ShareFiles {
   }
 
   /** Stats the file. `isCurrent` is called afterwards to confirm that the record is still valid. */
-  async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<Problem | null> {
+  async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<FileProblem | null> {
     const key = userFileKey(record.userId, record);
     const found = await compareShare(record);
     if (this.#held.has(key) || !isCurrent()) return null;
@@ -47,17 +47,17 @@ export class ShareFiles {
   }
 
   /** Returns the result of the last check. */
-  problemOf(record: ShareRecord): Problem | null {
+  problemOf(record: ShareRecord): FileProblem | null {
     // A fast path: this is called for 100,000 shares at once, and there is rarely a problem.
     if (this.#problems.size === 0) return null;
     return this.#problems.get(userFileKey(record.userId, record)) ?? null;
   }
 
-  setProblem(record: ShareRecord, problem: Problem): void {
+  setProblem(record: ShareRecord, problem: FileProblem): void {
     this.#setProblem(userFileKey(record.userId, record), problem);
   }
 
-  #setProblem(key: string, problem: Problem | null): void {
+  #setProblem(key: string, problem: FileProblem | null): void {
     if (problem) this.#problems.set(key, problem);
     else this.#problems.delete(key);
     if (problem !== 'missing') this.#goneAtMs.delete(key);
@@ -120,7 +120,7 @@ export class ShareFiles {
   }
 
   /** Returns how many pieces this daemon can serve; null if all. */
-  missingPiecesOf(record: ShareRecord): number | null {
+  servablePieceCount(record: ShareRecord): number | null {
     if (this.#problems.has(userFileKey(record.userId, record))) return 0;
     const corrupt = this.corruptPiecesOf(record);
     return corrupt && corrupt.count > 0 ? corrupt.size - corrupt.count : null;
@@ -135,7 +135,7 @@ export class ShareFiles {
       if (!record.corrupt && !suspects.has(record.fileName)) continue;
       const goneAtMs = this.#goneAtMs.get(userFileKey(record.userId, record)) ?? 0;
       if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
-      const pieces = this.missingPiecesOf(record);
+      const pieces = this.servablePieceCount(record);
       if (pieces !== null) rows.push({ group_id: record.groupId, file_name: record.fileName, pieces });
       if (rows.length === SHORTFALLS_MAX) break;
     }
@@ -157,7 +157,7 @@ export class ShareFiles {
   }
 }
 
-function adviceFor(problem: Problem, { groupId, fileName, path }: ShareRecord): string {
+function adviceFor(problem: FileProblem, { groupId, fileName, path }: ShareRecord): string {
   const relocate = `mt relocate ${groupId} ${fileArgument(fileName)} <new_path>`;
   if (problem === 'missing')
     return `This file is gone from its place, so nobody can fetch it from you. If you moved it: ${relocate}`;

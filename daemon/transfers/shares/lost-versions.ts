@@ -10,11 +10,11 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
-import { isForAnother } from '../../network/trackers/group-identity.ts';
+import { wasGroupRecreated } from '../../network/trackers/group-identity.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import { checkPurged } from '../../network/trackers/purged.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
-import type { SettingsStore } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-store.ts';
 import type { Shares } from './registry.ts';
 
 /**
@@ -32,22 +32,22 @@ interface Listed {
   readonly published_at?: number | undefined;
 }
 
-export interface LostVersionsParts {
+export interface LostVersionsDeps {
   readonly client: TrackerClient;
   readonly shares: Shares;
-  readonly settings: SettingsStore;
+  readonly settings: SettingsTable;
   readonly log: Logger;
 }
 
 export class LostVersions {
-  readonly #parts: LostVersionsParts;
+  readonly #deps: LostVersionsDeps;
   /** The cluster that the shares were last reconciled with; null if none. */
   #clusterId: string | null;
   #publishing: Promise<void> | null = null;
 
-  constructor(parts: LostVersionsParts) {
-    this.#parts = parts;
-    this.#clusterId = parts.settings.get('cluster_id');
+  constructor(deps: LostVersionsDeps) {
+    this.#deps = deps;
+    this.#clusterId = deps.settings.get('cluster_id');
   }
 
   /**
@@ -58,7 +58,7 @@ export class LostVersions {
     const ended = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => ended.resolve(), { once: true });
     for (let isAgain = false; !signal.aborted; isAgain = true) {
-      const clusterId = this.#parts.client.tracker?.clusterId ?? null;
+      const clusterId = this.#deps.client.tracker?.clusterId ?? null;
       if (clusterId === null || clusterId === this.#clusterId) return;
       // The listings must not be followed before this succeeds, and trackers may be overloaded right after a recovery.
       if (isAgain) await sleep(AGAIN_MS, null, { signal }).catch(() => {});
@@ -70,7 +70,7 @@ export class LostVersions {
   }
 
   async #publishAll(clusterId: string): Promise<void> {
-    const { shares, settings, log } = this.#parts;
+    const { shares, settings, log } = this.#deps;
     try {
       const groups = new Set(this.#clusterId === null ? [] : shares.records().map(({ groupId }) => groupId));
       for (const groupId of groups) await this.#publishIn(groupId);
@@ -82,7 +82,7 @@ export class LostVersions {
   }
 
   async #publishIn(groupId: string): Promise<void> {
-    const { client, shares, log } = this.#parts;
+    const { client, shares, log } = this.#deps;
     const ofGroup = { group_id: groupId };
     const own = shares.records().filter((record) => record.groupId === groupId && record.published);
     /** Shares published from here that the trackers no longer list. */
@@ -117,7 +117,7 @@ export class LostVersions {
 
   /** Reports whether the trackers' newest version is older than the local one. */
   #isOlder(file: FileRef, { manifest_hash, published_at = Date.now() }: Listed): boolean {
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     const record = shares.record(file);
     if (!record?.published || sameBytes(record.manifestHash, manifest_hash)) return false;
     const isEdited = Boolean(record.groupMadeAt) && record.mtimeNs / NS_PER_MS > published_at;
@@ -126,7 +126,7 @@ export class LostVersions {
 
   /** Reports whether the listed content differs from the one that was published from here. */
   #isOtherThan(file: FileRef, manifestHash: Uint8Array): boolean {
-    const record = this.#parts.shares.record(file);
+    const record = this.#deps.shares.record(file);
     return Boolean(record?.published && record.groupMadeAt) && !sameBytes(record!.manifestHash, manifestHash);
   }
 
@@ -135,7 +135,7 @@ export class LostVersions {
    * republished an older version first, and this content is not an earlier version of that.
    */
   async #release(file: FileRef): Promise<void> {
-    const { client, shares, log } = this.#parts;
+    const { client, shares, log } = this.#deps;
     const record = shares.record(file);
     const manifest = record && shares.manifestOf(record);
     if (!manifest || (await hasVersion(client, file, decodeManifest(manifest)))) return;
@@ -149,15 +149,15 @@ export class LostVersions {
    * @returns false if another member's version is newer, or this user may not change the file.
    */
   async #publishOne(file: FileRef): Promise<boolean> {
-    const { client, shares } = this.#parts;
+    const { client, shares } = this.#deps;
     const ofFile = { group_id: file.groupId, file_name: file.fileName };
     for (let tries = 0; tries < TRIES; tries++) {
       const share = shares.find(file);
       if (!share) return false;
       try {
-        if (await isForAnother(client, share, {})) return false;
+        if (await wasGroupRecreated(client, share, {})) return false;
         if (await this.#isPurged(file, share.manifestHash)) return false;
-        const listed = await this.#ask(file);
+        const listed = await this.#locate(file);
         // If the trackers know our content, somebody restored the earlier version on purpose.
         const isKnown = listed && (await hasVersion(client, file, decodeManifest(share.manifest)));
         if (isKnown || (listed && !this.#isOlder(file, listed))) return false;
@@ -176,13 +176,13 @@ export class LostVersions {
   async #isPurged({ groupId, fileName }: FileRef, manifestHash: Uint8Array): Promise<boolean> {
     const item = { path: pathOfFileName(fileName), hash: Uint8Array.from(manifestHash) };
     // Older trackers have purged nothing.
-    const found = await checkPurged(this.#parts.client, groupId, [item]).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
+    const found = await checkPurged(this.#deps.client, groupId, [item]).catch(nullOn('PROTOCOL', 'PROTOCOL_VERSION'));
     return found?.[0]?.at_path ?? false;
   }
 
   /** Returns the group's current version of a file, or null if it has no such file. */
-  async #ask({ groupId, fileName }: FileRef): Promise<Listed | null> {
-    const located = this.#parts.client.read('locate_file', { group_id: groupId, file_name: fileName });
+  async #locate({ groupId, fileName }: FileRef): Promise<Listed | null> {
+    const located = this.#deps.client.read('locate_file', { group_id: groupId, file_name: fileName });
     return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;
   }
 }

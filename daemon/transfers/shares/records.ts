@@ -3,7 +3,7 @@
 import type { FileRef } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
-import type { VersionStanding } from '../../network/flow/ports.ts';
+import type { VersionStatus } from '../../network/flow/ports.ts';
 import type { ServableShare, ShareChange, ShareRecord } from '../../storage/database/share-store.ts';
 
 type Files = Map<string, ShareRecord>;
@@ -61,26 +61,26 @@ export function damagedAmong(records: readonly ShareRecord[]): readonly ShareRec
   return getOrInsert(damagedIn, records, () => records.filter(({ corrupt }) => corrupt));
 }
 
-export function newRecord(
+export function newShareRecord(
   share: ServableShare,
   known: Pick<ShareRecord, 'userId' | 'published' | 'announced'>,
 ): ShareRecord {
   const { manifest, ...rest } = share;
-  return { tree: null, ...rest, ...known, ...freshlyRead() };
+  return { tree: null, ...rest, ...known, ...verifiedScrubState() };
 }
 
 /** Returns the scrub state of a share that was just verified completely. */
-export function freshlyRead() {
+export function verifiedScrubState() {
   return { corrupt: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
 }
 
 /** Returns the change to a share whose content is now at another path. */
-export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
-  return { path, inode, sizeBytes, mtimeNs, tree, ...freshlyRead() };
+export function relocationChangeOf({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
+  return { path, inode, sizeBytes, mtimeNs, tree, ...verifiedScrubState() };
 }
 
 /** Reports whether a downloaded version is kept as an earlier copy beside the share `known`. */
-export function isEarlierCopy(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
+export function isEarlierCopy(share: ServableShare, known: ShareRecord | null, standing?: VersionStatus): boolean {
   const isOther = known !== null && !sameBytes(known.manifestHash, share.manifestHash);
   return standing?.isRemoved === true || (standing?.isEarlier === true && isOther);
 }

@@ -6,9 +6,9 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
-import type { SharePort, VersionStanding } from '../../network/flow/ports.ts';
+import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
-import { type EarlierCopy, EarlierStore } from '../../storage/database/earlier-store.ts';
+import { type EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-store.ts';
 import type { OutboxRow } from '../../storage/database/outbox-store.ts';
 import type { StoredSession } from '../../storage/database/settings-store.ts';
 import type {
@@ -16,21 +16,21 @@ import type {
   ServableShare,
   ShareChange,
   ShareRecord,
-  ShareStore,
+  ShareTable,
 } from '../../storage/database/share-store.ts';
 import { type Sqlite, withoutFsync } from '../../storage/database/store.ts';
-import { FILE_IS_GONE, lateWarning, notSharedHere, unreportedStopError } from './errors.ts';
-import { type Problem, ShareFiles } from './files.ts';
+import { FILE_IS_GONE, unrecordedDownloadWarning, notSharedHere, unreportedStopError } from './errors.ts';
+import { type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
-import { freshlyRead, isEarlierCopy, movedTo, newRecord, ShareRecords } from './records.ts';
+import { verifiedScrubState, isEarlierCopy, relocationChangeOf, newShareRecord, ShareRecords } from './records.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
 /** How long a finished download waits for the trackers before it is reported with a warning instead. */
 const RECORD_MS_MAX = 5_000;
 
-export interface SharesParts {
+export interface SharesDeps {
   readonly db: Sqlite;
-  readonly store: ShareStore;
+  readonly table: ShareTable;
   readonly outbox: Outbox;
   readonly log: Logger;
   /** Ends the file's uploads, except those of the content whose manifest hash is `but`. */
@@ -38,7 +38,7 @@ export interface SharesParts {
 }
 
 export class Shares implements SharePort, OutboxOwner, VersionsOwner {
-  readonly #parts: SharesParts;
+  readonly #deps: SharesDeps;
   readonly #records: ShareRecords;
   /** The state of each share's file. */
   readonly files: ShareFiles;
@@ -49,11 +49,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /** Set once the folders exist, which need the registry. */
   folders: FolderPort = NO_FOLDERS;
 
-  constructor(parts: SharesParts) {
-    this.#parts = parts;
-    this.files = new ShareFiles((record) => parts.store.manifest(record.userId, record));
-    this.versions = new ShareVersions(this, new EarlierStore(parts.db));
-    this.#records = new ShareRecords(parts.store.all());
+  constructor(deps: SharesDeps) {
+    this.#deps = deps;
+    this.files = new ShareFiles((record) => deps.table.manifest(record.userId, record));
+    this.versions = new ShareVersions(this, new EarlierCopyTable(deps.db));
+    this.#records = new ShareRecords(deps.table.all());
   }
 
   /** Returns the logged-in user's share of that name, unless its file is known to be missing or changed. */
@@ -76,7 +76,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const userId = this.session?.userId ?? '';
     // This runs for every file that a folder sends or fetches, and most groups with a folder have no single share.
     if (!this.#records.hasAnyIn(userId, groupId) && this.versions.isEmpty) return [];
-    return this.#parts.store.namesOf(userId, groupId, manifestHash);
+    return this.#deps.table.namesOf(userId, groupId, manifestHash);
   }
 
   /** Returns the group's directories among the shares and earlier copies. */
@@ -100,14 +100,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.versions.newer(file);
   }
 
-  reportChanged(file: FileRef, state: Problem, manifestHash?: Uint8Array): void {
+  reportChanged(file: FileRef, state: FileProblem, manifestHash?: Uint8Array): void {
     const record = this.record(file);
     const isCopy = manifestHash && !(record && sameBytes(record.manifestHash, manifestHash));
     // The periodic check distinguishes a deleted copy from an unmounted disk.
     if (isCopy) this.versions.check(0).catch(() => {});
     if (isCopy || !record) return;
     this.files.setProblem(record, state);
-    this.#parts.log.warn({ group: file.groupId, file: file.fileName, state }, 'a shared file is no longer served');
+    this.#deps.log.warn({ group: file.groupId, file: file.fileName, state }, 'a shared file is no longer served');
   }
 
   /** Returns the shares of the logged-in user. */
@@ -116,10 +116,10 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /** Stats a share's file. A missing or changed one is no longer served. */
-  async checkFile({ userId, ...file }: ShareRecord): Promise<Problem | null> {
+  async checkFile({ userId, ...file }: ShareRecord): Promise<FileProblem | null> {
     const current = () => this.#records.get(userId, file);
     let record = current();
-    let [problem, before]: [Problem | null, Problem | null] = [null, null];
+    let [problem, before]: [FileProblem | null, FileProblem | null] = [null, null];
     // If it was moved or repaired during the check, the result is about the old file.
     for (let seen: ShareRecord | null = null; record && record !== seen; record = current()) {
       const checked: ShareRecord = record;
@@ -129,7 +129,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
     if (record && problem && !before && this.record(record)) {
       this.reportChanged(record, problem);
-      this.#parts.onStopped(record);
+      this.#deps.onStopped(record);
     }
     return problem;
   }
@@ -137,7 +137,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /** Stops serving the file and ignores its timestamps until the returned function is called. */
   hold(record: ShareRecord): () => void {
     this.files.hold(record);
-    this.#parts.onStopped(record);
+    this.#deps.onStopped(record);
     return () => this.files.release(record);
   }
 
@@ -145,10 +145,10 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   change(record: ShareRecord, change: ShareChange): ShareRecord | null {
     const known = this.#records.get(record.userId, record);
     if (!known) return null;
-    const next = this.#parts.store.change(known, change);
+    const next = this.#deps.table.change(known, change);
     this.#records.set(next);
     const isOther = change.path !== undefined || change.corrupt !== undefined;
-    if (isOther && this.record(next)) this.#parts.onStopped(next);
+    if (isOther && this.record(next)) this.#deps.onStopped(next);
     return next;
   }
 
@@ -177,7 +177,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
     const row = this.#add(share, 'share_file');
     try {
-      const answer = await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: true });
+      const answer = await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: true });
       return { newFile: (answer as { new_file: boolean }).new_file };
     } catch (error) {
       if (isMtError(error, 'ALREADY_SHARED')) return { newFile: false };
@@ -187,32 +187,32 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** Makes this version the share under its name, after the trackers accepted it. */
   becomeVersion(share: ServableShare, session: string): void {
-    const record = newRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
+    const record = newShareRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
     const before = this.versions.keepAsEarlier(share, share);
-    if (before) this.tell('record_share', before, before.manifestHash);
+    if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     // No fsync: after a power loss, the record from before publishing restores it.
-    withoutFsync(this.#parts.db, () => {
-      this.#parts.store.put(record, share.manifest, Date.now());
+    withoutFsync(this.#deps.db, () => {
+      this.#deps.table.put(record, share.manifest, Date.now());
       this.#records.set(record);
       this.versions.release(share, share.manifestHash);
     });
     this.versions.forget(record.userId, record);
     this.files.forget(record);
-    this.#parts.onStopped(share, share.manifestHash); // others may be fetching it already
+    this.#deps.onStopped(share, share.manifestHash); // others may be fetching it already
     this.folders.onShared(share.groupId, share.path);
   }
 
   prepare(): void {
-    this.#parts.outbox.prepare();
+    this.#deps.outbox.prepare();
   }
 
-  async addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null> {
+  async addDownloaded(share: ServableShare, standing?: VersionStatus): Promise<string | null> {
     const known = this.record(share);
     const isSame = known !== null && sameBytes(known.manifestHash, share.manifestHash);
     // The same content at another path. Announcing it again would make the trackers forget the local earlier versions.
     if (isSame && known.path !== share.path && known.announced === this.session?.token) {
       this.files.forget(known);
-      this.change(known, movedTo(share));
+      this.change(known, relocationChangeOf(share));
       this.folders.onShared(share.groupId, share.path);
       return null;
     }
@@ -221,14 +221,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.checkFile(known);
     const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
-    const row = isBeside ? this.tell('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
+    const row = isBeside ? this.notifyTrackers('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
-    if (before) this.tell('record_share', before, before.manifestHash);
+    if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     try {
-      await this.#parts.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
+      await this.#deps.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
       return null;
     } catch (error) {
-      return isMtError(error, 'ALREADY_SHARED') ? null : lateWarning(this.record(share) !== null, error);
+      return isMtError(error, 'ALREADY_SHARED') ? null : unrecordedDownloadWarning(this.record(share) !== null, error);
     } finally {
       this.folders.onShared(share.groupId, share.path);
     }
@@ -239,7 +239,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const record = this.record(file);
     if (!record) return;
     this.files.forget(record);
-    this.change(record, { path, ...identity, tree, ...freshlyRead() });
+    this.change(record, { path, ...identity, tree, ...verifiedScrubState() });
     this.folders.onShared(file.groupId, path);
   }
 
@@ -252,32 +252,32 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#requireSession();
     const record = this.record(file);
     if (!record && !wasInFolder) throw notSharedHere(file);
-    const row = this.#parts.db.transaction(() => {
-      if (record) this.#parts.store.delete(record.userId, record);
+    const row = this.#deps.db.transaction(() => {
+      if (record) this.#deps.table.delete(record.userId, record);
       return this.#enqueue('stop_share', file, null);
     })();
     if (record) this.#forget(record);
-    else this.#parts.onStopped(file);
-    await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: false }).catch((caught: unknown) => {
+    else this.#deps.onStopped(file);
+    await this.#deps.outbox.wait(row, { timeoutMs, withdrawable: false }).catch((caught: unknown) => {
       if (isMtError(caught, 'NO_SUCH_SHARE', 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'NOT_LOGGED_IN')) return;
       throw unreportedStopError(caught);
     });
   }
 
-  giveUp(file: FileRef, manifestHash: Uint8Array): void {
-    if (!this.session || this.isBack({ file, manifestHash })) return;
-    if (this.record(file) || this.folders.has(file)) this.tell('drop_copy', file, manifestHash);
-    else this.tell('stop_share', file, null);
+  reportCancelled(file: FileRef, manifestHash: Uint8Array): void {
+    if (!this.session || this.isSharedAgain({ file, manifestHash })) return;
+    if (this.record(file) || this.folders.has(file)) this.notifyTrackers('drop_copy', file, manifestHash);
+    else this.notifyTrackers('stop_share', file, null);
   }
 
-  tellLost(file: FileRef, manifestHash: Uint8Array): void {
+  reportLost(file: FileRef, manifestHash: Uint8Array): void {
     if (this.folders.holds(file.groupId, manifestHash)) return;
-    this.tell('drop_copy', file, manifestHash);
+    this.notifyTrackers('drop_copy', file, manifestHash);
     this.folders.onLost(file.groupId, manifestHash);
   }
 
   /** Reports whether the content is a share again, even if its disk is unmounted. */
-  isBack({ file, manifestHash }: Pick<OutboxRow, 'file' | 'manifestHash'>): boolean {
+  isSharedAgain({ file, manifestHash }: Pick<OutboxRow, 'file' | 'manifestHash'>): boolean {
     const record = file && this.record(file);
     if (!file || !manifestHash) return record !== null;
     const isShared = record !== null && sameBytes(record.manifestHash, manifestHash);
@@ -290,9 +290,9 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const record = this.record(file);
     if (!record) return;
     // No fsync: there may be 10,000 at once, and the trackers repeat the event after a power loss.
-    withoutFsync(this.#parts.db, () => {
+    withoutFsync(this.#deps.db, () => {
       if (record.published) this.versions.keepAsEarlier(record, null);
-      this.#parts.store.delete(record.userId, record);
+      this.#deps.table.delete(record.userId, record);
     });
     this.#forget(record);
   }
@@ -311,13 +311,13 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
    * continue.
    */
   handOver(singles: readonly (ShareRecord | EarlierCopy)[]): void {
-    this.#parts.db.transaction(() => {
+    this.#deps.db.transaction(() => {
       for (const single of singles) {
         const { manifestHash, path } = single;
         if (this.versions.find(single, manifestHash)?.path === path) this.versions.release(single, manifestHash);
         const record = this.record(single);
         if (record?.path !== path || !sameBytes(record.manifestHash, manifestHash)) continue;
-        this.#parts.store.delete(record.userId, record);
+        this.#deps.table.delete(record.userId, record);
         this.#remove(record);
       }
     })();
@@ -325,21 +325,21 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** Forgets the shares and earlier copies of a group that the user has left. */
   dropGroup(groupId: string): void {
-    withoutFsync(this.#parts.db, () => {
+    withoutFsync(this.#deps.db, () => {
       for (const record of this.records()) if (record.groupId === groupId) this.release(record);
       this.versions.dropGroup(groupId);
     });
   }
 
   manifestOf(record: ShareRecord): Uint8Array<ArrayBuffer> | null {
-    return this.#parts.store.manifest(record.userId, record) as Uint8Array<ArrayBuffer> | null;
+    return this.#deps.table.manifest(record.userId, record) as Uint8Array<ArrayBuffer> | null;
   }
 
   /** Records that the share was announced in this session. */
   markAnnounced(record: FileRef & { userId: string }, session: string): void {
     const known = this.#records.get(record.userId, record);
     if (!known) return;
-    this.#parts.store.markAnnounced(record.userId, record, session);
+    this.#deps.table.markAnnounced(record.userId, record, session);
     this.#records.set({ ...known, published: true, announced: session });
     this.folders.onShared(known.groupId, known.path);
   }
@@ -355,8 +355,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // A response about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
-    const isUnheard = !isAwaited && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
-    if (!record || isUnheard) return; // the next login shares it again
+    const isSessionGone = !isAwaited && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
+    if (!record || isSessionGone) return; // the next login shares it again
     if (!('error' in delivery) || isMtError(delivery.error, 'ALREADY_SHARED')) {
       this.markAnnounced(record, row.session);
     } else if (!record.published || isMtError(delivery.error, ...FILE_IS_GONE)) {
@@ -368,13 +368,13 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   #add(share: ServableShare, method: 'share_file' | 'record_share'): OutboxRow {
     const { userId } = this.#requireSession();
-    const record = newRecord(share, { userId, published: method === 'record_share', announced: null });
-    const remember = this.#parts.db.transaction(() => {
-      this.#parts.store.put(record, share.manifest, Date.now());
+    const record = newShareRecord(share, { userId, published: method === 'record_share', announced: null });
+    const remember = this.#deps.db.transaction(() => {
+      this.#deps.table.put(record, share.manifest, Date.now());
       return this.#enqueue(method, share, null);
     });
     // The outbox flushes before it sends anything.
-    const row = withoutFsync(this.#parts.db, remember);
+    const row = withoutFsync(this.#deps.db, remember);
     this.#records.set(record);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
@@ -383,18 +383,18 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   #enqueue(method: OutboxRow['method'], { groupId, fileName }: FileRef, manifestHash: Uint8Array | null): OutboxRow {
     const { token, userId } = this.#requireSession();
-    return this.#parts.outbox.add({ session: token, method, userId, file: { groupId, fileName }, manifestHash });
+    return this.#deps.outbox.add({ session: token, method, userId, file: { groupId, fileName }, manifestHash });
   }
 
-  tell(method: 'record_share' | 'drop_copy' | 'stop_share', file: FileRef, manifestHash: Uint8Array | null): OutboxRow {
+  notifyTrackers(method: 'record_share' | 'drop_copy' | 'stop_share', file: FileRef, manifestHash: Uint8Array | null): OutboxRow {
     const row = this.#enqueue(method, file, manifestHash);
-    this.#parts.outbox.kick();
+    this.#deps.outbox.kick();
     return row;
   }
 
   /** Forgets a share whose end the trackers already know. */
   release(record: ShareRecord): void {
-    this.#parts.store.delete(record.userId, record);
+    this.#deps.table.delete(record.userId, record);
     this.#forget(record);
   }
 
@@ -406,7 +406,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   #forget(record: ShareRecord): void {
     this.#remove(record);
-    if (record.userId === this.session?.userId) this.#parts.onStopped(record);
+    if (record.userId === this.session?.userId) this.#deps.onStopped(record);
   }
 
   #requireSession(): StoredSession {

@@ -6,16 +6,16 @@ import { basename, dirname } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../codec/system/files/key-backups.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
-import { CAN_HOLD, pathOf } from '../../../codec/system/files/open-files.ts';
+import { HAS_PROC_FD, currentPathOfFd } from '../../../codec/system/files/open-files.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { transientError } from '../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../base/system/file-identity.ts';
 import {
-  findOpenDirectory,
+  findInsecureAncestor,
   followOwnSymlinks,
-  mayBePlanted,
-  othersMayWrite,
-  planted,
+  mayBePlantedHardLink,
+  writableByOthersError,
+  plantedHardLinkError,
 } from '../../base/system/other-users.ts';
 import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
 import type { HashSource } from '../../storage/disk/hash.ts';
@@ -48,22 +48,22 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
   let handle: FileHandle | undefined;
   try {
     const path = (await realpath(typed)) === typed ? typed : await followOwnSymlinks(typed);
-    const shared = CAN_HOLD ? null : await findOpenDirectory(path);
-    if (shared !== null) throw othersMayWrite(shared);
+    const shared = HAS_PROC_FD ? null : await findInsecureAncestor(path);
+    if (shared !== null) throw writableByOthersError(shared);
     handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     // An ancestor may have become a symlink meanwhile. A case-insensitive file system may report either spelling.
-    if (CAN_HOLD && (await pathOf(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
+    if (HAS_PROC_FD && (await currentPathOfFd(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
     const stats = await handle.stat({ bigint: true });
     if (!stats.isFile() && !stats.isDirectory()) {
       throw neitherFileNorDirectory(typed);
     }
     if (stats.isFile()) {
-      if (mayBePlanted(stats, await lstat(dirname(path), { bigint: true }))) throw planted(path);
+      if (mayBePlantedHardLink(stats, await lstat(dirname(path), { bigint: true }))) throw plantedHardLinkError(path);
       const head = await handle.read(Buffer.alloc(KEY_BACKUP_HEAD_SIZE), { position: 0 });
       if (isKeyBackup(head.buffer)) throw containsKey(path);
       return openedFile(path, handle, identityOf(stats));
     }
-    const directory = await DirectoryHandle.again({ path, inode: stats.ino });
+    const directory = await DirectoryHandle.reopen({ path, inode: stats.ino });
     await handle.close();
     return await openedDirectory(typed, directory, signal);
   } catch (error) {

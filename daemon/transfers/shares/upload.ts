@@ -39,7 +39,7 @@ export interface UploadRequest {
   readonly onProgress: (bytesDone: number, size: number) => void;
 }
 
-export interface Uploaded {
+export interface UploadResult {
   readonly fileName: string;
   readonly manifest: Manifest;
   /** False: the group had a file of this name. */
@@ -78,14 +78,14 @@ export class Uploads {
    * changed meanwhile), INVALID_NAME, TOO_LARGE, ALREADY_SHARED, FILE_EXISTS, VERSION_CONFLICT, FORBIDDEN, NOT_MEMBER;
    * or the error of a tracker call.
    */
-  async upload(request: UploadRequest): Promise<Uploaded> {
+  async upload(request: UploadRequest): Promise<UploadResult> {
     if (!this.#shares.session) throw notLoggedIn();
     const fileName = request.fileName ?? requireFileName(basename(request.path));
     return this.#serialized({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
   }
 
   /** Returns the manifest that `upload` would publish. @throws MtError as `upload` for the path. */
-  async describe(request: UploadRequest): Promise<Manifest> {
+  async computeManifest(request: UploadRequest): Promise<Manifest> {
     const source = await openUpload(request.path, request.signal);
     return await this.#hash(source, request, source.path).finally(() => source.close());
   }
@@ -103,7 +103,7 @@ export class Uploads {
     }
   }
 
-  async #upload(request: UploadRequest, fileName: string): Promise<Uploaded> {
+  async #upload(request: UploadRequest, fileName: string): Promise<UploadResult> {
     const { groupId, timeoutMs } = request;
     const file: FileRef = { groupId, fileName };
     const userId = this.#shares.session?.userId;
@@ -115,7 +115,7 @@ export class Uploads {
     const { inFolder } = request;
     if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
     const { path, identity, tree } = source;
-    const [listed, madeAt] = await Promise.all([this.#askGroup(file, request), this.#askMadeAt(request)]);
+    const [listed, madeAt] = await Promise.all([this.#locate(file, request), this.#readGroupMadeAt(request)]);
     if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
     const version = listed?.version ?? 1;
     const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
@@ -150,14 +150,14 @@ export class Uploads {
   }
 
   /** Returns the group's file of this name, or null. */
-  async #askGroup({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
+  async #locate({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
     const wait = request.timeoutMs === undefined ? {} : { timeoutMs: request.timeoutMs };
     const ofFile = { group_id: groupId, file_name: fileName };
     const located = this.#client.read('locate_file', ofFile, { ...wait, signal: request.signal });
     return (await located.catch(nullOn('NO_SUCH_FILE')))?.file ?? null;
   }
 
-  #askMadeAt({ groupId, timeoutMs, signal }: UploadRequest): Promise<number | null> {
+  #readGroupMadeAt({ groupId, timeoutMs, signal }: UploadRequest): Promise<number | null> {
     return groupMadeAt(this.#client, groupId, { ...(timeoutMs !== undefined && { timeoutMs }), signal });
   }
 
@@ -192,7 +192,7 @@ export class Uploads {
   async #again(
     known: ShareRecord,
     found: { source: UploadSource; hash: Uint8Array; manifest: Manifest },
-  ): Promise<Omit<Uploaded, 'version'>> {
+  ): Promise<Omit<UploadResult, 'version'>> {
     if (!Buffer.from(known.manifestHash).equals(found.hash)) throw fileExists(known, found.source.path);
     const { path, identity, tree } = found.source;
     if (known.path === path && (await compareShare(known)) === 'intact') throw alreadyShared(known);

@@ -3,10 +3,10 @@
 // list them.
 import { isMtError } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
-import type { EarlierCopy, EarlierStore } from '../../storage/database/earlier-store.ts';
+import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-store.ts';
 import type { StoredSession } from '../../storage/database/settings-store.ts';
 import type { ServableShare, ShareRecord } from '../../storage/database/share-store.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
@@ -18,7 +18,7 @@ export interface VersionsOwner {
   copyOf(file: FileRef): ServableShare | null;
   becomeVersion(share: ServableShare, session: string): void;
   /** Notifies the trackers that this content is no longer here. */
-  tellLost(file: FileRef, manifestHash: Uint8Array): void;
+  reportLost(file: FileRef, manifestHash: Uint8Array): void;
 }
 
 /** No running fetch can be unaware of a replacement that is older than this. */
@@ -26,7 +26,7 @@ const FETCH_MS_MAX = 60 * 60_000;
 
 export class ShareVersions {
   readonly #owner: VersionsOwner;
-  readonly #store: EarlierStore;
+  readonly #table: EarlierCopyTable;
   /** By user, file and content. */
   readonly #copies = new Map<string, EarlierCopy>();
   /** The newest version of files of which this daemon shares an earlier one. */
@@ -48,10 +48,10 @@ export class ShareVersions {
   /** Copies of versions that the trackers just replaced or removed, which belong to no listed file. */
   readonly #fresh = new WeakSet<EarlierCopy>();
 
-  constructor(owner: VersionsOwner, store: EarlierStore) {
+  constructor(owner: VersionsOwner, table: EarlierCopyTable) {
     this.#owner = owner;
-    this.#store = store;
-    for (const copy of store.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
+    this.#table = table;
+    for (const copy of table.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
   }
 
   /** Records the group's current version of a file. */
@@ -94,7 +94,7 @@ export class ShareVersions {
 
   find(file: FileRef, manifestHash: Uint8Array): ServableShare | null {
     const copy = this.#record(file, manifestHash);
-    const manifest = copy && this.#store.manifest(copy);
+    const manifest = copy && this.#table.manifest(copy);
     return manifest && { ...copy, manifest };
   }
 
@@ -117,17 +117,17 @@ export class ShareVersions {
    */
   dropReplaced(known: ShareRecord | null, { path, manifestHash }: ServableShare): void {
     if (known?.path !== path || sameBytes(known.manifestHash, manifestHash)) return;
-    this.#owner.tellLost(known, known.manifestHash);
+    this.#owner.reportLost(known, known.manifestHash);
   }
 
-  add(share: ServableShare, isUnanswered = false): void {
+  add(share: ServableShare, isUnconfirmed = false): void {
     const { manifest, tree = null, groupId, fileName, path } = share;
     const { manifestHash, inode, sizeBytes, mtimeNs } = share;
     const { userId } = this.#owner.session!;
     const identity = { path, manifestHash, inode, sizeBytes, mtimeNs, tree };
-    const copy: EarlierCopy = { userId, groupId, fileName, ...identity, addedAtMs: Date.now(), isUnanswered };
+    const copy: EarlierCopy = { userId, groupId, fileName, ...identity, addedAtMs: Date.now(), isUnanswered: isUnconfirmed };
     this.#delete(this.#record(copy, manifestHash));
-    this.#store.put(copy, manifest);
+    this.#table.put(copy, manifest);
     this.#copies.set(copyKey(userId, copy, manifestHash), copy);
     this.#fresh.add(copy);
   }
@@ -143,7 +143,7 @@ export class ShareVersions {
     this.#replacing.add(userFileKey('', share));
     try {
       // The flush may take a while, since the disk may still be writing the file that was just saved.
-      if (!isNoted) await this.#store.durably(() => this.add(share, true));
+      if (!isNoted) await this.#table.durably(() => this.add(share, true));
       return await publish();
     } catch (error) {
       if (isMtError(error, 'OUTCOME_UNKNOWN', 'CANCELLED', 'CLOSED')) throw error;
@@ -176,24 +176,24 @@ export class ShareVersions {
     const renumbered: EarlierCopy[] = [];
     const unreadable = new Set<EarlierCopy>();
     for (const copy of this.#own()) {
-      const fate = await copyStateOf(copy);
+      const state = await copyStateOf(copy);
       // Moved during the check.
       if (this.#record(copy, copy.manifestHash) !== copy) continue;
-      if (fate === 'renumbered') renumbered.push(copy);
-      if (fate !== 'intact') unreadable.add(copy);
-      if (this.#isOver(copy, fate, nowMs)) {
+      if (state === 'renumbered') renumbered.push(copy);
+      if (state !== 'intact') unreadable.add(copy);
+      if (this.#isOver(copy, state, nowMs)) {
         this.#delete(copy);
-        this.#owner.tellLost(copy, copy.manifestHash);
+        this.#owner.reportLost(copy, copy.manifestHash);
       }
     }
     this.#unreadable = unreadable;
     return renumbered;
   }
 
-  #isOver(copy: EarlierCopy, fate: CopyState, nowMs: number): boolean {
+  #isOver(copy: EarlierCopy, state: CopyState, nowMs: number): boolean {
     const isUnderWay = this.#publishing.has(copyKey(copy.userId, copy, copy.manifestHash));
     if (!(this.isCompared || this.#fresh.has(copy)) || isUnderWay) return false;
-    return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
+    return state === 'changed' || state === 'absent' || nowMs - copy.addedAtMs > VERSION_RETENTION_MS;
   }
 
   /** Returns, for heartbeats, the removed files that this daemon cannot serve now. */
@@ -228,16 +228,16 @@ export class ShareVersions {
   }
 
   /** Records a copy's new path, or the identity of another file with the same content. */
-  moved(copy: EarlierCopy, path: string, identity: FileIdentity = copy): void {
+  recordMove(copy: EarlierCopy, path: string, identity: FileIdentity = copy): void {
     const { inode, sizeBytes, mtimeNs } = identity;
     this.#change(copy, { path, inode, sizeBytes, mtimeNs });
   }
 
   #change(copy: EarlierCopy, change: Partial<EarlierCopy>): void {
-    const manifest = this.#store.manifest(copy);
+    const manifest = this.#table.manifest(copy);
     if (!manifest) return;
     const next = { ...copy, ...change };
-    this.#store.put(next, manifest);
+    this.#table.put(next, manifest);
     this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), next);
   }
 
@@ -264,7 +264,7 @@ export class ShareVersions {
   #delete(copy: EarlierCopy | null): void {
     if (!copy) return;
     const key = copyKey(copy.userId, copy, copy.manifestHash);
-    this.#store.delete(copy);
+    this.#table.delete(copy);
     this.#copies.delete(key);
     this.#publishing.delete(key);
   }

@@ -1,8 +1,8 @@
 // When an operator's desktop announces the server's warnings, and what its icon shows.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../cli/desktop/menu.ts';
-import { announceWarnings, type KnownWarning, titlesOf } from '../../../cli/desktop/server-warnings.ts';
+import { iconViewOf } from '../../../cli/desktop/menu.ts';
+import { announceWarnings, type KnownWarning, announcedTitlesOf } from '../../../cli/desktop/server-warnings.ts';
 import type { Health } from '../../../codec/tracker/health.ts';
 
 const test = suite("the server's warnings on a desktop");
@@ -34,14 +34,14 @@ const CASES: [name: string, warningsAt: (minute: number) => Warnings, expected: 
 for (const [name, warningsAt, expected] of CASES) test(name, () => assert.equal(announcedAt(warningsAt), expected));
 
 test("the icon shows a warning, but no advice, and this computer's standstill comes first", () => {
-  const serverTitles = titlesOf(announceWarnings([], [warning('OPEN_REGISTRATION'), warning('OFFSITE')], 0).known);
-  const { shape, text, menu } = viewOf([], { serverTitles });
+  const serverTitles = announcedTitlesOf(announceWarnings([], [warning('OPEN_REGISTRATION'), warning('OFFSITE')], 0).known);
+  const { shape, text, menu } = iconViewOf([], { serverTitles });
   assert.equal(
     [shape, text, menu[1]!.action],
     ['warning', 'The off-site copy has failed or is incomplete', { kind: 'open_page' }],
   );
   assert.is(serverTitles.length, 1);
-  assert.is(viewOf('not_running', { serverTitles }).shape, 'cross');
+  assert.is(iconViewOf('not_running', { serverTitles }).shape, 'cross');
 });
 
 test.run();

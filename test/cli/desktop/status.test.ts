@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { drawArgb } from '../../../cli/desktop/icon/shapes.ts';
-import { viewOf } from '../../../cli/desktop/menu.ts';
-import { Restarts } from '../../../cli/desktop/restarts.ts';
+import { iconViewOf } from '../../../cli/desktop/menu.ts';
+import { RestartBackoff } from '../../../cli/desktop/restarts.ts';
 import { Stalls } from '../../../cli/desktop/stalls.ts';
 import { type Observation, summarize } from '../../../cli/desktop/status.ts';
-import { because, troubleOf, withCause } from '../../../codec/causes/causes.ts';
+import { because, problemFromError, withCause } from '../../../codec/causes/causes.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { describeShortfall } from '../../../daemon/folder/engine/keeper/report.ts';
 import { explainFailure } from '../../../daemon/folder/rules/failures.ts';
@@ -97,7 +97,7 @@ test('the most urgent folder decides the state', () => {
 
 test('a text names the cause, and no file', () => {
   const watch = { mode: 'send', groupId: 'lab', path: '/salaries' } as FolderRecord;
-  const moved = troubleOf(explainFailure(Object.assign(new Error(), { code: 'ENOENT' }), watch));
+  const moved = problemFromError(explainFailure(Object.assign(new Error(), { code: 'ENOENT' }), watch));
   const keeper = describeShortfall({ short: 2, isDiskFull: true, sourceless: 0, losses: [] })!;
   const retired = withCause('', 'retired', { group: 'lab' });
   for (const [file, reason, text] of [
@@ -116,14 +116,14 @@ test('a text names the cause, and no file', () => {
 
 test('an old answer is never shown as up to date, and an old warning stays', () => {
   assert.equal(
-    [good, stuck].map((seen) => viewOf(seen, { isStale: true }).shape),
+    [good, stuck].map((seen) => iconViewOf(seen, { isStale: true }).shape),
     ['arrows', 'warning'],
   );
 });
 
 test('the menu pauses what runs, and resumes what is paused', () => {
   const watched = folder('syncing', { group_id: 'scans', mode: 'send' });
-  const actions = viewOf([folder('paused'), folder('syncing', club), watched]).menu.map((item) => item?.action);
+  const actions = iconViewOf([folder('paused'), folder('syncing', club), watched]).menu.map((item) => item?.action);
   assert.equal(actions.slice(-3), [
     { kind: 'pause', groupIds: ['club'] },
     { kind: 'resume', groupIds: ['lab'] },
@@ -134,14 +134,14 @@ test('the menu pauses what runs, and resumes what is paused', () => {
 test('the states differ without colour', () => {
   const observations: Observation[] = [good, busy, stuck, offline, paused, 'not_running', []];
   const outlines = observations.map((seen) => {
-    const pixels = drawArgb(viewOf(seen).shape, 16);
+    const pixels = drawArgb(iconViewOf(seen).shape, 16);
     return Array.from({ length: 256 }, (_, at) => pixels[at * 4]! > 128 && pixels[at * 4 + 2]! < 190).join();
   });
   assert.is(new Set(outlines).size, observations.length);
 });
 
 test('restarts slow down while the daemon fails, and are quick again once it has run', () => {
-  const restarts = new Restarts();
+  const restarts = new RestartBackoff();
   const attempts = (from: number, seconds: number): number[] =>
     Array.from({ length: seconds / POLL }, (_, at) => at * POLL).filter((now) => restarts.take((from + now) * 1_000));
   assert.equal(attempts(0, 2_000), [0, 10, 30, 70, 150, 310, 630, 1_230, 1_830]);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Ask } from '../../../cli/client/folders.ts';
+import type { DaemonRpc } from '../../../cli/client/folders.ts';
 import { VERSION } from '../../../cli/client/version.ts';
 import { findUpdate } from '../../../cli/desktop/update.ts';
 import { makeServerCertificate } from '../../../codec/auth/server-certificate.ts';
@@ -28,7 +28,7 @@ test('offers only a newer version from a verified server, and asks once a day', 
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const ask = (async (method: string) => (method === 'status' ? STATUS : { url })) as Ask;
+  const ask = (async (method: string) => (method === 'status' ? STATUS : { url })) as DaemonRpc;
 
   assert.is(await findUpdate(ask, 'socket', 0), null, 'the certificate is not trusted');
   setDefaultCACertificates([pem]);

@@ -1,16 +1,16 @@
 // When `mt doctor` fails for a file that waits, and which command it names.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Ask } from '../../../cli/client/folders.ts';
+import type { DaemonRpc } from '../../../cli/client/folders.ts';
 import type { PortCheck } from '../../../cli/doctor/checks.ts';
-import { howToReach } from '../../../cli/doctor/gateway.ts';
+import { unreachableGatewayAdvice } from '../../../cli/doctor/gateway.ts';
 import { checkTransfers } from '../../../cli/doctor/transfers.ts';
-import { unreached } from '../../../codec/causes/unreached.ts';
+import { unreachableHoldersReason } from '../../../codec/causes/unreached.ts';
 import { NoSeeders } from '../../../daemon/transfers/fetch/reasons.ts';
 import { folderRow } from '../folder-row.ts';
 
 const test = suite('doctor: transfers');
-const UNREACHED = new NoSeeders('f', unreached(['ann'])).reason;
+const UNREACHED = new NoSeeders('f', unreachableHoldersReason(['ann'])).reason;
 
 async function findings(port: Partial<PortCheck>, reason = UNREACHED, online = ['ann']): Promise<string> {
   const answer = {
@@ -18,7 +18,7 @@ async function findings(port: Partial<PortCheck>, reason = UNREACHED, online = [
     downloads: [],
     seeders: online.map((user_id) => ({ user_id, complete: true })),
   };
-  const found = await checkTransfers((async () => answer) as Ask, port as PortCheck);
+  const found = await checkTransfers((async () => answer) as DaemonRpc, port as PortCheck);
   return found.map(({ level, detail, advice }) => `${level}: ${detail}. ${advice}`).join('\n');
 }
 
@@ -31,7 +31,7 @@ test('an online holder that cannot be reached is a failure, with a command for t
 
 test('a holder that has gone offline is none, and neither is a file with that sentence as its name', async () => {
   assert.is(await findings({ relays: 0 }, UNREACHED, []), '');
-  assert.is(await findings({ relays: 0 }, new NoSeeders(unreached(['ann']).message).reason), '');
+  assert.is(await findings({ relays: 0 }, new NoSeeders(unreachableHoldersReason(['ann']).message).reason), '');
 });
 
 test('a web server that refuses the tunnel is a warning', async () => {
@@ -43,9 +43,9 @@ test('a web server that refuses the tunnel is a warning', async () => {
 
 test("a silent public address suggests NAT loopback only in the server's own network", () => {
   const url = 'https://files.example.org';
-  for (const tracker of ['127.0.0.1:5353', '10.1.0.2:5353']) assert.match(howToReach(url, tracker), 'NAT loopback');
-  for (const tracker of ['files.example.org:5353', null]) assert.not.match(howToReach(url, tracker), 'NAT loopback');
-  assert.not.match(howToReach('https://10.1.0.2:8443', '10.1.0.2:5353'), 'NAT loopback');
+  for (const tracker of ['127.0.0.1:5353', '10.1.0.2:5353']) assert.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
+  for (const tracker of ['files.example.org:5353', null]) assert.not.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
+  assert.not.match(unreachableGatewayAdvice('https://10.1.0.2:8443', '10.1.0.2:5353'), 'NAT loopback');
 });
 
 test.run();

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { candidatesFor, type Lists } from '../../../cli/help/candidates.ts';
-import { loadAll, resolveLine } from '../../../cli/help/command-table.ts';
+import { candidatesFor, type CompletionSources } from '../../../cli/help/candidates.ts';
+import { loadAllCommands, resolveLine } from '../../../cli/help/command-table.ts';
 import { withoutTrailingQ } from '../../../cli/shell/classic-forms.ts';
 import { PROJECT } from '../../harness/program.ts';
 import { mt, mtHere } from '../run-mt.ts';
@@ -15,7 +15,7 @@ const run = (line: string) => mtHere(line.split(' '), { socket: '/nonexistent/mt
 test('a parent lists exactly the files in its directory', async () => {
   const directory = join(PROJECT, 'cli', 'commands');
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
-  assert.equal((await loadAll()).map(([name]) => `${join(...name.split(' '))}.ts`).sort(), files.sort());
+  assert.equal((await loadAllCommands()).map(([name]) => `${join(...name.split(' '))}.ts`).sort(), files.sort());
 });
 
 test('flags may stand before the action, and their values are no action', async () => {
@@ -103,12 +103,12 @@ test('no suggestion has the opposite meaning', async () => {
 
 test('completion and the shell know the actions', async () => {
   const words = async (line: string, current: string) =>
-    (await candidatesFor(line.split(' '), current, {} as Lists)).words;
+    (await candidatesFor(line.split(' '), current, {} as CompletionSources)).words;
   assert.equal(await words('daemon', 'st'), ['start', 'status', 'stop']);
   assert.equal(await words('help offsite', 'r'), ['run', 'restore']);
   assert.equal(await words('daemon status', '--w'), []);
   assert.equal(await words('daemon', '--w'), ['--wait', '--web']);
-  assert.ok((await candidatesFor(['server', 'restore'], '', {} as Lists)).paths);
+  assert.ok((await candidatesFor(['server', 'restore'], '', {} as CompletionSources)).paths);
   for (const [line, kept] of [
     ['desktop q', 1],
     ['server status q', 2],

@@ -11,7 +11,7 @@ import {
   ALIASES,
   COMMAND_NAMES,
   commandsByTask,
-  loadAll,
+  loadAllCommands,
   loadCommand,
   summaryOf,
 } from '../../../cli/help/command-table.ts';
@@ -24,7 +24,7 @@ const folder = mkdtempSync(join(tmpdir(), 'mt-help-'));
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
 test('every command says what it does, with an example and its errors', async () => {
-  for (const [name, command] of await loadAll()) {
+  for (const [name, command] of await loadAllCommands()) {
     assert.ok(summaryOf(command.description).length > 5, name);
     assert.ok(command.examples!.length > 0, name);
     for (const [argument, { description }] of Object.entries(command.args))

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { COMMAND_NAMES, loadAll } from '../../../cli/help/command-table.ts';
+import { COMMAND_NAMES, loadAllCommands } from '../../../cli/help/command-table.ts';
 import { ERROR_GUIDE } from '../../../cli/help/error-guide.ts';
 import { mtPages, programPage } from '../../../cli/man/pages.ts';
 import { type ErrorCode, EXIT_OF } from '../../../codec/errors.ts';
@@ -20,7 +20,7 @@ for (const name of ['peerd', 'trackerd'] as const) {
   pages.push(programPage(`mt-${name}`, 'a daemon', stdout));
   test(`mt ${name} --help fits 80 columns`, () => assert.equal(stdout.match(/^.{81,}/gm), null));
 }
-const all = await loadAll();
+const all = await loadAllCommands();
 const fileOf = (name: string): string => `mt-${name.replace(' ', '-')}.1`;
 const codes = Object.keys(EXIT_OF) as ErrorCode[];
 

@@ -1,7 +1,7 @@
 // A daemon as the page sees it, played by a test: ann is logged in and owns the group lab.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { matcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { pathMatcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 
@@ -44,7 +44,7 @@ export function annsDaemon(files: readonly File[]): Partial<Handlers<ControlApi>
     list_groups: () => ({ groups: [{ group_id: 'lab', owner: 'ann', members: 2, standing: 'owner' }] }),
     list_entries: (query) => {
       const selector = new PageSelector<EntryRow>(query);
-      const matches = matcherOf(query);
+      const matches = pathMatcherOf(query);
       const found = files.map(entryOf).filter(({ path }) => matches(path));
       for (const entry of found) selector.add(sortKeyOf(entry, query.order), entry);
       const { items, lastKey, hasMore } = selector.page();

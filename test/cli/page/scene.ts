@@ -1,7 +1,7 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
-import { newKey } from '../../../cli/desktop/address/always.ts';
+import { generatePageKey } from '../../../cli/desktop/address/always.ts';
 import { type RunningPage, startPage } from '../../../cli/desktop/web/server.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
@@ -24,7 +24,7 @@ export async function withPage(options: SceneOptions, body: (scene: Scene) => Pr
   const { handlers, onClose = () => {} } = options;
   const control = await ControlServer.start(handlers);
   const daemon = new DaemonClient(control.socketPath, 5_000);
-  const key = newKey();
+  const key = generatePageKey();
   const files = join(PROJECT, 'dist', 'web');
   const page = await startPage({ daemon, port: 0, host: undefined, files, key, onClose });
   try {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type DocumentName, IF_DAMAGED } from '../../../cli/server/documents.ts';
+import { type DocumentName, DAMAGE_MESSAGES } from '../../../cli/server/documents.ts';
 import { damageWarnings, readDocument, serverDir, writeDocument } from '../../../cli/server/files.ts';
 import { serverDataOf } from '../../fixtures/folder-data.ts';
 import { releasesSince } from '../../harness/release.ts';
@@ -42,7 +42,7 @@ for (const release of releasesSince('0.5.0')) {
 test('each damaged file gets a warning with its path', () => {
   useServerOf('0.6.0');
   for (const text of ['', '{"at":', '[]', 'null', '{"at":"now","url":7}']) {
-    const names = Object.keys(IF_DAMAGED);
+    const names = Object.keys(DAMAGE_MESSAGES);
     for (const name of names) writeFileSync(pathOf(name), text);
     assert.equal(
       damageWarnings().map(({ message }) => / in (.*) are damaged\. /.exec(message)?.[1]),

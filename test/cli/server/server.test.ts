@@ -11,8 +11,8 @@ import { backupName, lastDailyAt, newestBackups, outdatedBackups } from '../../.
 import type { ServerOptions } from '../../../cli/server/documents.ts';
 import { logFile, serverDir } from '../../../cli/server/files.ts';
 import { LOG_BYTES_MAX, openLog, rotateLog } from '../../../cli/server/log.ts';
-import { explainedFailure } from '../../../cli/server/messages.ts';
-import { hasMoved, lacksNetwork } from '../../../cli/server/network.ts';
+import { explainStartFailure } from '../../../cli/server/messages.ts';
+import { hasAddressChanged, lacksNetwork } from '../../../cli/server/network.ts';
 import { mergeOptions, typedOptions } from '../../../cli/server/options.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { DAY_MS } from '../../../codec/time.ts';
@@ -83,13 +83,13 @@ test('the gateway follows only an address that has replaced its own', () => {
     ['127.0.0.1', ['127.0.0.1', '192.0.2.9'], true],
   ];
   for (const [host, now, expected] of cases)
-    assert.is(hasMoved(host, { before: [host, bridge], now }), expected, `${host} among ${now}`);
+    assert.is(hasAddressChanged(host, { before: [host, bridge], now }), expected, `${host} among ${now}`);
 });
 
 test("a failed start names the server's options, also those that were not typed now", () => {
   const stored = { 'tracker-listen': '192.0.2.1:5353', cert: '/old/c.pem', backup: '/b' };
   const adviceFor = (name: 'tracker' | 'gateway', error: MtError) =>
-    (explainedFailure(error, name, stored) as MtError).suggestion!;
+    (explainStartFailure(error, name, stored) as MtError).suggestion!;
   assert.match(
     adviceFor('gateway', new MtError('PATH_NOT_FOUND', '/old/c.pem cannot be read')),
     /^Its stored options are --cert \/old\/c\.pem\. .*--unset/,

@@ -4,7 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Lists } from '../../../cli/help/candidates.ts';
+import type { CompletionSources } from '../../../cli/help/candidates.ts';
 import { fromClassicForm, withoutTrailingQ } from '../../../cli/shell/classic-forms.ts';
 import { withoutPassword } from '../../../cli/shell/history.ts';
 import { completeLine } from '../../../cli/shell/prompt.ts';
@@ -16,7 +16,7 @@ import { until } from '../../harness/until.ts';
 import { ControlServer, hangs } from '../control-server.ts';
 import { mt, RunningMt, whyNoTerminal } from '../run-mt.ts';
 
-const lists: Lists = {
+const lists: CompletionSources = {
   groups: async () => ['lab', 'labour', 'zoo'],
   members: async () => ['alice', 'bob'],
   requests: async () => ['carol'],

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MARK_FILE } from '../../../cluster/persistence/store.ts';
+import { WATERMARK_FILE } from '../../../cluster/persistence/store.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { tamper, whyNoTampering } from '../../harness/syscalls.ts';
@@ -57,7 +57,7 @@ async function comesBack({ cluster, leader, ann, acknowledged }: World): Promise
 const BROKEN: readonly [what: string, rule: string, file?: string][] = [
   ['the sync of a commit', 'fsync:error=EIO'],
   ["a write to SQLite's log", 'pwrite64:error=EIO'],
-  ['the sync of what was promised', 'fdatasync:error=EIO', MARK_FILE],
+  ['the sync of what was promised', 'fdatasync:error=EIO', WATERMARK_FILE],
 ];
 for (const [what, rule, file] of BROKEN) {
   testOrSkip(

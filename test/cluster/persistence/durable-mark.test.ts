@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DamageError } from '../../../cluster/persistence/database.ts';
 import { hashOfChunks } from '../../../cluster/persistence/raft-snapshot-table.ts';
-import { DATABASE_FILE, MARK_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';
@@ -23,14 +23,14 @@ function entry(index: number, term: number): Entry {
   return { index, term, kind: 'command', data, sizeBytes: data.length };
 }
 
-function commit(store: Store, more: Partial<Write>): void {
+function commit(store: TrackerDatabase, more: Partial<Write>): void {
   const write = { id: 1, hardState: null, snapshot: null, truncateFrom: null, append: [], ...more };
   assert.ok(store.commit({ writes: [write], received: () => null }));
 }
 
 /** A tracker writes `first`, then `then`; then its database is that of before, while the mark is of now. */
 function withYesterdaysDatabase(dir: string, first: Partial<Write>, then: Partial<Write>): () => void {
-  const open = () => new Store(dir, 1, INCARNATION);
+  const open = () => new TrackerDatabase(dir, 1, INCARNATION);
   const before = open();
   commit(before, first);
   before.close();
@@ -71,13 +71,13 @@ test('nothing new: a start like any other', ({ dir }) => {
 });
 
 test('killed between the cut of a log and the word of it: no false alarm', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, { append: [entry(1, 1), entry(2, 1), entry(3, 1)] });
   store.onCommit = () => {
     throw new Error('killed');
   };
   assert.throws(() => commit(store, { truncateFrom: 2, append: [entry(2, 2)] }), /killed/);
-  const again = new Store(dir, 1, INCARNATION);
+  const again = new TrackerDatabase(dir, 1, INCARNATION);
   assert.is(again.log.lastIndex(), 2);
   assert.is(again.log.term(2), 2);
   again.close();
@@ -88,9 +88,9 @@ test('killed between the cut of a log and the word of it: no false alarm', ({ di
  * The power goes as soon as the database is synced, before the mark's own sync in the background. @returns the log's end after the next
  * start.
  */
-function endAfterPowerCut(dir: string, work: (store: Store) => void): number {
-  const mark = join(dir, MARK_FILE);
-  const store = new Store(dir, 1, INCARNATION);
+function endAfterPowerCut(dir: string, work: (store: TrackerDatabase) => void): number {
+  const mark = join(dir, WATERMARK_FILE);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, { append: [entry(1, 1), entry(2, 1), entry(3, 1), entry(4, 1)] });
   let onDisk = readFileSync(mark);
   const { fdatasyncSync } = fs;
@@ -107,7 +107,7 @@ function endAfterPowerCut(dir: string, work: (store: Store) => void): number {
     store.close();
   }
   writeFileSync(mark, onDisk);
-  const again = new Store(dir, 1, INCARNATION);
+  const again = new TrackerDatabase(dir, 1, INCARNATION);
   again.close();
   return again.log.lastIndex();
 }
@@ -121,7 +121,7 @@ test('power lost right after a log was cut back: the mark was cut back before, s
 
 test('the same when the cut makes room for other entries, or with a new term', ({ dir }) => {
   const hardState = { term: 2, vote: OTHER };
-  const cut = (store: Store) => commit(store, { hardState, truncateFrom: 2, append: [entry(2, 2)] });
+  const cut = (store: TrackerDatabase) => commit(store, { hardState, truncateFrom: 2, append: [entry(2, 2)] });
   assert.is(endAfterPowerCut(dir, cut), 2);
 });
 
@@ -129,7 +129,7 @@ test('the same when a snapshot from the leader takes the place of a longer log t
   const meta = { index: 2, term: 2, membership: { voters: [], learners: [], info: {} } };
   const snapshot = { meta, chain: Buffer.alloc(32), chunkCount: 0, size: 0, hash: hashOfChunks([]) };
   const write = { id: 1, hardState: null, snapshot: meta, truncateFrom: null, append: [] };
-  const install = (store: Store) => store.commit({ writes: [write], received: () => snapshot });
+  const install = (store: TrackerDatabase) => store.commit({ writes: [write], received: () => snapshot });
   assert.is(endAfterPowerCut(dir, install), 2);
 });
 

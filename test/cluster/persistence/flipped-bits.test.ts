@@ -10,7 +10,7 @@ import { isDamage } from '../../../cluster/persistence/database.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { applyRows } from '../../../cluster/persistence/replay.ts';
 import { STATE_FILE, type StateFile } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, MARK_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import { stateHash } from '../../../cluster/state/model/state.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
@@ -67,7 +67,7 @@ test.after(({ dir }) => rmSync(dir, { recursive: true, force: true }));
 /** As after kill -9: what the files are at this instant. */
 function keep(from: string, to: string): string {
   mkdirSync(to);
-  for (const file of [DATABASE_FILE, WAL_FILE, MARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) {
+  for (const file of [DATABASE_FILE, WAL_FILE, WATERMARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) {
     if (existsSync(join(from, file))) copyFileSync(join(from, file), join(to, file));
   }
   return to;
@@ -75,7 +75,7 @@ function keep(from: string, to: string): string {
 
 /** Reads all that a tracker reads, at its start and later. @throws what it notices. */
 function readAll(dir: string): Read {
-  const store = new Store(dir, 1, 'f'.repeat(32));
+  const store = new TrackerDatabase(dir, 1, 'f'.repeat(32));
   let file: StateFile | undefined;
   try {
     file = openState(store, sha256);
@@ -148,7 +148,7 @@ test('in the state file, and in its write-ahead log', ({ clean, crashed, dir }) 
 });
 
 test('in the mark of what was promised: the database itself is whole', ({ crashed, dir }) => {
-  const { noticed, harmless } = flipMany(crashed, MARK_FILE, new Prng(SEED + 2), dir);
+  const { noticed, harmless } = flipMany(crashed, WATERMARK_FILE, new Prng(SEED + 2), dir);
   assert.ok(harmless > 0);
   assert.is(noticed, 0);
 });
@@ -166,7 +166,7 @@ test('a torn end of the write-ahead log is what was never promised, or is notice
       assert.ok(isDamage(error), `round ${round}: ${error}`);
     }
     // Without a mark or a state that knows more, nothing was promised of it: it is gone, and that is all.
-    for (const name of [MARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) rmSync(join(copy, name), { force: true });
+    for (const name of [WATERMARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) rmSync(join(copy, name), { force: true });
     const { seen, rows } = readAll(copy);
     assert.is(rows, seen.lastIndex);
     rmSync(copy, { recursive: true });

@@ -1,20 +1,20 @@
 // Appends and applies commands, saves the state, freezes it and cuts the log, at random. After each act it says how far the log is durable.
 // Runs under strace: power-cut.test.ts.    node power-cut-state-writer.ts DIR SEED
 import { join } from 'node:path';
-import { markerAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
+import { pointerSnapshotAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
 import { applyRows } from '../../../cluster/persistence/replay.ts';
-import { type Image, STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
-import { Store } from '../../../cluster/persistence/store.ts';
+import { type StateImage, STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
+import { TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import { encodeCommand } from '../../../cluster/state/log/commands.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 
 const ROUNDS = 40;
 const [dir, seed] = process.argv.slice(2);
 const random = new Prng(Number(seed));
-const store = new Store(dir!, 1, '0'.repeat(32));
+const store = new TrackerDatabase(dir!, 1, '0'.repeat(32));
 const file = new StateFile(join(dir!, STATE_FILE), 'durable', true);
 const { log } = store;
-let image: Image | null = null;
+let image: StateImage | null = null;
 
 /** Each entry registers one client. */
 function append(): void {
@@ -38,7 +38,7 @@ const acts: (() => void)[] = [
   save,
   function cutTheLog() {
     save();
-    store.completeSnapshot(markerAt(file.position!), { entries: 2, bytes: 1e9 });
+    store.completeSnapshot(pointerSnapshotAt(file.position!), { entries: 2, bytes: 1e9 });
   },
   function beginOrEndTransfer() {
     save();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import { hashOfChunks, type RaftSnapshot } from '../../../cluster/persistence/raft-snapshot-table.ts';
-import { DATABASE_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 
@@ -12,7 +12,7 @@ const ROUNDS = 250;
 const ENTRIES_KEPT = 5;
 const [dir, seed] = process.argv.slice(2);
 const random = new Prng(Number(seed));
-const store = new Store(dir!, 1, '0'.repeat(32));
+const store = new TrackerDatabase(dir!, 1, '0'.repeat(32));
 const checkpoints = new Database(join(dir!, DATABASE_FILE));
 const nobody = { voters: [], learners: [], info: {} };
 let term = 1;

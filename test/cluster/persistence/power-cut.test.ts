@@ -8,7 +8,7 @@ import { sha256 } from '../../../cluster/node/base/digest.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { verifyRows } from '../../../cluster/persistence/replay.ts';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, MARK_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 import { DiskModel, traceDisk } from '../../harness/disk-trace.ts';
 import { SEED } from '../../harness/seed.ts';
@@ -20,22 +20,22 @@ import type { Promised } from './power-cut-writer.ts';
 const CUTS = 400;
 const STATE_CUTS = 30;
 /** The index of the WAL (-shm) is memory: SQLite makes it anew. */
-const FILES = new Set([DATABASE_FILE, `${DATABASE_FILE}-wal`, MARK_FILE]);
+const FILES = new Set([DATABASE_FILE, `${DATABASE_FILE}-wal`, WATERMARK_FILE]);
 const WRITER = join(import.meta.dirname, 'power-cut-writer.ts');
 const STATE_WRITER = join(import.meta.dirname, 'power-cut-state-writer.ts');
 
 const test = suite(`power cuts (SEED=${SEED})`);
 
 /** @throws DamageError when the tracker would set its data aside. */
-function storeOn(files: ReadonlyMap<string, Buffer>, dir: string): Store {
+function storeOn(files: ReadonlyMap<string, Buffer>, dir: string): TrackerDatabase {
   rmSync(dir, { recursive: true, force: true });
   mkdirSync(dir);
   for (const [name, content] of files) writeFileSync(join(dir, name), content);
-  return new Store(dir, 1, 'f'.repeat(32));
+  return new TrackerDatabase(dir, 1, 'f'.repeat(32));
 }
 
 /** @returns what the log holds now. */
-function promisedBy(store: Store): Promised {
+function promisedBy(store: TrackerDatabase): Promised {
   const { log, snapshots, hardState } = store;
   const last = log.lastIndex();
   verifyRows(log, log.chainAt(log.firstIndex() - 1), log.firstIndex(), last);
@@ -48,7 +48,7 @@ function afterCuts(
   writer: string,
   files: ReadonlySet<string>,
   count: number,
-  check: (store: Store, said: string[], cut: number) => void,
+  check: (store: TrackerDatabase, said: string[], cut: number) => void,
 ): void {
   const dir = mkdtempSync(join(tmpdir(), 'mt-cut-'));
   try {

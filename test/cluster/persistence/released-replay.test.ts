@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DATABASE_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import { BINS } from '../../harness/program.ts';
 import { RELEASES, unpackRelease } from '../../harness/release.ts';
 import { SEED } from '../../harness/seed.ts';
@@ -38,7 +38,7 @@ async function eventsBy(bin: string, dataDir: string): Promise<object[]> {
 function stored({ log }: World, name: string): string {
   const dataDir = join(dir, name);
   mkdirSync(dataDir);
-  const store = new Store(dataDir, 1, 'f'.repeat(32));
+  const store = new TrackerDatabase(dataDir, 1, 'f'.repeat(32));
   const append = log.map((data, at) => ({
     index: at + 1,
     term: 1,

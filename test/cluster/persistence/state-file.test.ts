@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Images } from '../../../cluster/node/maintenance/images.ts';
+import { StateImages } from '../../../cluster/node/maintenance/images.ts';
 import { type Position, STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 
@@ -62,7 +62,7 @@ test('one of release 0.4.0 that has free pages is rewritten once', ({ path }) =>
 test('a transfer is given up, with the reason, when the frozen WAL reaches its bound', ({ path }) => {
   const file = new StateFile(path, 'durable', true);
   file.save(START);
-  const images = new Images({ stateFile: file, freezeState: () => file.freeze() }, 2 * MIB);
+  const images = new StateImages({ stateFile: file, freezeState: () => file.freeze() }, 2 * MIB);
   const image = images.take();
   assert.ok(images.read(image, 0).length > 0);
   grow(file);

@@ -10,9 +10,9 @@ import { attach, attachmentOf } from '../../../cluster/persistence/attachments.t
 import { makeBackup } from '../../../cluster/persistence/backup.ts';
 import { DamageError, isDamage } from '../../../cluster/persistence/database.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
-import { markerAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
+import { pointerSnapshotAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, Store } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 import { encodeCommand } from '../../../cluster/state/log/commands.ts';
 import type { HistoryRow } from '../../../codec/cluster/tracker-channel.ts';
@@ -32,7 +32,7 @@ function entry(index: number, term = 1, text = `command ${index}`): Entry {
 function write(id: number, append: Entry[], rest: Partial<Write> = {}): Write {
   return { id, hardState: null, snapshot: null, truncateFrom: null, append, ...rest };
 }
-function commit(store: Store, ...writes: Write[]): boolean {
+function commit(store: TrackerDatabase, ...writes: Write[]): boolean {
   return store.commit({ writes, received: () => null });
 }
 function range(from: number, to: number): Entry[] {
@@ -46,9 +46,9 @@ function damage(dir: string, sql: string): void {
 }
 
 test('what a batch wrote is there after a restart, also without a clean close', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   assert.ok(commit(store, write(1, range(1, 5), { hardState: { term: 7, vote: INCARNATION } })));
-  const again = new Store(dir, 1, 'f'.repeat(32)); // the first one never closed: as after kill -9
+  const again = new TrackerDatabase(dir, 1, 'f'.repeat(32)); // the first one never closed: as after kill -9
   assert.equal(again.hardState, { term: 7, vote: INCARNATION, commit: 0 });
   assert.is(again.identity.incarnation, INCARNATION);
   assert.is(again.identity.boot, 2);
@@ -69,12 +69,12 @@ test('what a batch wrote is there after a restart, also without a clean close', 
 });
 
 test('a directory of another tracker is refused', ({ dir }) => {
-  new Store(dir, 1, INCARNATION).close();
-  assert.throws(() => new Store(dir, 2, INCARNATION), /belongs to tracker 1, not to tracker 2/);
+  new TrackerDatabase(dir, 1, INCARNATION).close();
+  assert.throws(() => new TrackerDatabase(dir, 2, INCARNATION), /belongs to tracker 1, not to tracker 2/);
 });
 
 test('truncation takes the suffix, and the chain goes on from what is left', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 5)));
   const chain3 = Buffer.from(store.log.chainAt(3));
   commit(store, write(2, [entry(4, 2, 'other'), entry(5, 2)], { truncateFrom: 4 }));
@@ -85,7 +85,7 @@ test('truncation takes the suffix, and the chain goes on from what is left', ({ 
   assert.equal(Buffer.from(store.log.chainAt(3)), chain3);
 
   const straight = mkdtempSync(join(tmpdir(), 'mt-store-'));
-  const other = new Store(straight, 2, INCARNATION);
+  const other = new TrackerDatabase(straight, 2, INCARNATION);
   commit(other, write(1, [...range(1, 3), entry(4, 2, 'other'), entry(5, 2)]));
   assert.equal(
     Buffer.from(store.log.chainAt(5)),
@@ -99,12 +99,12 @@ test('truncation takes the suffix, and the chain goes on from what is left', ({ 
 
 for (const column of ['data', 'term', 'kind', 'checksum']) {
   test(`a damaged ${column} is never served`, ({ dir }) => {
-    const store = new Store(dir, 1, INCARNATION);
+    const store = new TrackerDatabase(dir, 1, INCARNATION);
     commit(store, write(1, range(1, 5)));
     store.close();
     const value = column === 'data' ? `x'00'` : `${column} + 1`;
     damage(dir, `UPDATE entries SET ${column} = ${value} WHERE log_index = 3`);
-    const again = new Store(dir, 1, INCARNATION);
+    const again = new TrackerDatabase(dir, 1, INCARNATION);
     assert.is(again.log.entries(1, 3, 1e9).length, 2);
     assert.throws(() => again.log.entries(1, 6, 1e9), /log row 3 is damaged/);
     assert.throws(() => again.log.term(3), /log row 3 is damaged/);
@@ -113,7 +113,7 @@ for (const column of ['data', 'term', 'kind', 'checksum']) {
 }
 
 test('a lost row in the middle is noticed', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 5)));
   damage(dir, 'DELETE FROM entries WHERE log_index = 3');
   assert.throws(() => store.log.entries(1, 6, 1e9), /log row 3 is missing/);
@@ -121,15 +121,15 @@ test('a lost row in the middle is noticed', ({ dir }) => {
 });
 
 test('a damaged hard state is noticed at start', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, [], { hardState: { term: 3, vote: null } }));
   store.close();
   damage(dir, `UPDATE records SET checksum = checksum + 1 WHERE name = 'hard_state'`);
-  assert.throws(() => new Store(dir, 1, INCARNATION), /the record "hard_state"/);
+  assert.throws(() => new TrackerDatabase(dir, 1, INCARNATION), /the record "hard_state"/);
 });
 
 test('a manifest travels with its entry and is stored once', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   const bytes = Buffer.alloc(1000, 7);
   const digest = hash('sha256', bytes, 'buffer');
   const shares = [1, 2].map((index) => {
@@ -141,19 +141,19 @@ test('a manifest travels with its entry and is stored once', ({ dir }) => {
   assert.is(attachmentOf(shares[0]!.data), null, 'memory holds what is under way only');
   assert.equal(Buffer.from(store.log.attachment(shares[0]!)!), bytes);
   store.close();
-  const again = new Store(dir, 1, INCARNATION);
+  const again = new TrackerDatabase(dir, 1, INCARNATION);
   const [first] = again.log.entries(1, 2, 1e9);
   assert.is(first!.sizeBytes, first!.data.length + 1000);
   assert.equal(Buffer.from(again.log.attachment(first!)!), bytes);
   again.close();
   damage(dir, `UPDATE attachments SET data = x'00'`);
-  const damaged = new Store(dir, 1, INCARNATION);
+  const damaged = new TrackerDatabase(dir, 1, INCARNATION);
   assert.throws(() => damaged.log.attachment(first!), /the manifest/);
   damaged.close();
 });
 
 test('a full disk writes nothing of the batch and can be tried again', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   const big = [entry(4), entry(5, 1, 'x'.repeat(100_000))];
   const limit = (pages: number) => {
@@ -171,7 +171,7 @@ test('a full disk writes nothing of the batch and can be tried again', ({ dir })
 });
 
 test('the log goes on after an installed snapshot, and history stays', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   const state = Buffer.from('state through 10');
   for (const at of [0, 1])
@@ -188,7 +188,7 @@ test('the log goes on after an installed snapshot, and history stays', ({ dir })
   const offered = (index: number) => [received, other].find((snapshot) => snapshot.meta.index === index) ?? null;
   const writes = [write(2, [entry(11, 2)], { snapshot: meta, truncateFrom: null })];
   store.commit({ writes, received: offered });
-  for (const view of [store, new Store(dir, 1, INCARNATION)]) {
+  for (const view of [store, new TrackerDatabase(dir, 1, INCARNATION)]) {
     assert.is(view.log.firstIndex(), 11);
     assert.is(view.log.lastIndex(), 11);
     assert.is(view.log.term(10), 2);
@@ -207,7 +207,7 @@ test('a log that begins at a received checkpoint opens from a backup, and after 
     return join(dir, name);
   }) as [string, string, string];
   const noops = (from: number, to: number) => range(from, to).map((noop): Entry => ({ ...noop, kind: 'noop' }));
-  const saved = (store: Store) => {
+  const saved = (store: TrackerDatabase) => {
     store.noteCommit(store.log.lastIndex());
     const file = openState(store, sha256);
     file.save(store.positionAt(file.state.index));
@@ -217,12 +217,12 @@ test('a log that begins at a received checkpoint opens from a backup, and after 
   const actor = { fingerprint: null, session: null };
   const payload = { version: RULES_VERSION };
   const data = encodeCommand({ type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, at: 0, payload });
-  const sender = new Store(leader, 1, INCARNATION);
+  const sender = new TrackerDatabase(leader, 1, INCARNATION);
   commit(sender, write(1, [{ ...entry(1), data, sizeBytes: data.length }, ...noops(2, 10)]));
-  const checkpoint = markerAt(saved(sender));
+  const checkpoint = pointerSnapshotAt(saved(sender));
   sender.close();
 
-  const store = new Store(follower, 2, INCARNATION);
+  const store = new TrackerDatabase(follower, 2, INCARNATION);
   store.joinCluster(INCARNATION, null);
   copyFileSync(join(leader, STATE_FILE), join(follower, STATE_FILE));
   const install = write(1, noops(11, 15), { snapshot: checkpoint.meta, hardState: { term: 1, vote: null } });
@@ -230,11 +230,11 @@ test('a log that begins at a received checkpoint opens from a backup, and after 
   const position = saved(store);
 
   makeBackup(follower, join(copy, DATABASE_FILE), 0, () => {});
-  const restored = new Store(copy, 2, INCARNATION);
+  const restored = new TrackerDatabase(copy, 2, INCARNATION);
   assert.is(saved(restored).meta.index, 15);
   restored.close();
 
-  store.completeSnapshot(markerAt(position), { entries: 100, bytes: 1e9 });
+  store.completeSnapshot(pointerSnapshotAt(position), { entries: 100, bytes: 1e9 });
   assert.is(saved(store).meta.index, 15);
   store.close();
 });
@@ -243,19 +243,19 @@ test('the state is loaded from its file and the log, and rebuilt when the file i
   dir,
 }) => {
   const noops = (term: number) => range(1, 1_200).map((noop): Entry => ({ ...noop, term, kind: 'noop' }));
-  const opened = (store: Store, saveAs: 'snapshot' | null = null) => {
+  const opened = (store: TrackerDatabase, saveAs: 'snapshot' | null = null) => {
     let isRebuilt = false;
     const file = openState(store, sha256, () => {
       isRebuilt = true;
     });
     if (saveAs) {
       file.save(store.positionAt(file.state.index));
-      store.completeSnapshot(markerAt(file.position!), { entries: 10, bytes: 1e9 });
+      store.completeSnapshot(pointerSnapshotAt(file.position!), { entries: 10, bytes: 1e9 });
     }
     file.close();
     return [file.state.index, isRebuilt];
   };
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, noops(1)));
   store.noteCommit(1_000);
   assert.equal(opened(store, 'snapshot'), [1_000, true]);
@@ -267,7 +267,7 @@ test('the state is loaded from its file and the log, and rebuilt when the file i
   store.close();
 
   for (const name of readdirSync(dir)) rmSync(join(dir, name));
-  const other = new Store(dir, 1, INCARNATION);
+  const other = new TrackerDatabase(dir, 1, INCARNATION);
   commit(other, write(1, noops(2)));
   other.noteCommit(1_100);
   writeFileSync(join(dir, STATE_FILE), ofFirstLog);
@@ -277,9 +277,9 @@ test('the state is loaded from its file and the log, and rebuilt when the file i
 
 test('missing history is filled from elsewhere, and counts only when the chain through it is right', ({ dir }) => {
   const other = mkdtempSync(join(tmpdir(), 'mt-other-'));
-  const whole = new Store(other, 1, INCARNATION);
+  const whole = new TrackerDatabase(other, 1, INCARNATION);
   commit(whole, write(1, range(1, 12)));
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   const state = Buffer.from('state through 10');
   for (const at of [0, 1])
@@ -311,39 +311,39 @@ test('missing history is filled from elsewhere, and counts only when the chain t
 });
 
 test('a log without its identity is damage, never a new tracker', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   store.close();
   damage(dir, `DELETE FROM records WHERE name = 'identity'`);
-  assert.throws(() => new Store(dir, 1, INCARNATION), /the identity is gone/);
+  assert.throws(() => new TrackerDatabase(dir, 1, INCARNATION), /the identity is gone/);
 });
 
 test('a flipped bit that makes the database read-only is damage, not a missing permission', ({ dir }) => {
-  new Store(dir, 1, INCARNATION).close();
+  new TrackerDatabase(dir, 1, INCARNATION).close();
   const path = join(dir, DATABASE_FILE);
   const bytes = readFileSync(path);
   bytes[18]! ^= 1;
   writeFileSync(path, bytes);
   assert.throws(
-    () => new Store(dir, 1, INCARNATION),
+    () => new TrackerDatabase(dir, 1, INCARNATION),
     (error: unknown) => error instanceof DamageError,
   );
 });
 
 test('a flipped bit in the text of the schema is damage, whatever SQLite makes of it', ({ dir }) => {
-  new Store(dir, 1, INCARNATION).close();
+  new TrackerDatabase(dir, 1, INCARNATION).close();
   const path = join(dir, DATABASE_FILE);
   const whole = readFileSync(path);
   for (const word of ['kind = 2', 'position)', 'log_index)']) {
     const bytes = Buffer.from(whole);
     bytes[bytes.indexOf(word)]! ^= 0x10;
     writeFileSync(path, bytes);
-    assert.throws(() => new Store(dir, 1, INCARNATION), isDamage, word);
+    assert.throws(() => new TrackerDatabase(dir, 1, INCARNATION), isDamage, word);
   }
 });
 
 test('own snapshots move the start of the log and keep some entries', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
+  const store = new TrackerDatabase(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 20)));
   store.transaction(() => store.snapshots.putChunk(15, 0, Buffer.from('s')));
   const snapshot = {
@@ -354,7 +354,7 @@ test('own snapshots move the start of the log and keep some entries', ({ dir }) 
     hash: hash('sha256', Buffer.from('s'), 'buffer'),
   };
   store.completeSnapshot(snapshot, { entries: 5, bytes: 1e9 });
-  const again = new Store(dir, 1, INCARNATION);
+  const again = new TrackerDatabase(dir, 1, INCARNATION);
   assert.is(again.log.firstIndex(), 11);
   assert.is(again.log.term(10), 1);
   assert.is(again.log.lastIndex(), 20);

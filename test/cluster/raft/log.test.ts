@@ -354,7 +354,7 @@ test('entries that have left the cache are freed', async () => {
     const one = { ...entry(at + 1, 1), data: new Uint8Array(1_000) };
     log.append(one);
     log.takeUnwritten();
-    log.persisted(log.mark());
+    log.persisted(log.watermark());
     return new WeakRef(one);
   });
   await nextTurn(); // a WeakRef keeps its target until the turn ends

@@ -8,11 +8,11 @@ import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clusterKeyOf } from '../../../cluster/node/transport/tls.ts';
-import { Rates, TURN_BYTES_MAX } from '../../../cluster/relay/rates.ts';
+import { RelayRateLimiter, TURN_BYTES_MAX } from '../../../cluster/relay/rates.ts';
 import { Relay } from '../../../cluster/relay/relay.ts';
 import { startTrackerRelay } from '../../../cluster/relay/start.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { PASS_TTL_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
+import { PASS_TTL_MS, signRelayChallenge, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
@@ -28,15 +28,15 @@ const RATE = 1_000_000;
 async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Socket> {
   const socket = connect(at.port, at.host);
   const { nonce } = await readRelayFrame(socket, 'challenge');
-  writeRelayFrame(socket, 'meet', proveFor(pass, nonce, own));
+  writeRelayFrame(socket, 'meet', signRelayChallenge(pass, nonce, own));
   await readRelayFrame(socket, 'met');
   return socket;
 }
 
 test('who has a pass meets the other one, and nobody else comes in; bytes pass at the rate that was set', async () => {
-  const rates = new Rates({ all: RATE, perUser: 0 });
+  const rates = new RelayRateLimiter({ all: RATE, perUser: 0 });
   const clock = new ClusterClock();
-  clock.heard(Date.now() + HOUR_MS);
+  clock.lastSample(Date.now() + HOUR_MS);
   const relay = new Relay({ clusterKeys: [createPublicKey(cluster)], rates, clock });
   const at = await relay.listen({ host: '127.0.0.1', port: 0 });
   const between: [string, string] = [fingerprintOf(bob), fingerprintOf(ann)];
@@ -64,7 +64,7 @@ test('who has a pass meets the other one, and nobody else comes in; bytes pass a
 });
 
 test('without a rate limit, one turn of the event loop still forwards a bounded number of bytes', async () => {
-  const rates = new Rates({ all: 0, perUser: 0 });
+  const rates = new RelayRateLimiter({ all: 0, perUser: 0 });
   const passed: number[] = [];
   for (let chunk = 0; chunk < 12; chunk++) rates.pass(`user${chunk % 3}`, TURN_BYTES_MAX / 4, () => passed.push(chunk));
   for (const count of [4, 8, 12]) {
@@ -86,7 +86,7 @@ test("a tracker's relay only warns if its usual port is taken, and fails if a ch
 });
 
 /** Each user sends one chunk after the other, as a connection does. @returns the bytes that each has sent in a second. */
-async function ratesOf(rates: Rates, users: readonly string[], elapse: (ms: number) => void): Promise<number[]> {
+async function ratesOf(rates: RelayRateLimiter, users: readonly string[], elapse: (ms: number) => void): Promise<number[]> {
   const chunk = 65_536;
   const sent = users.map(() => 0);
   users.forEach(async (user, i) => {
@@ -107,7 +107,7 @@ for (const [what, limits, users] of [
   test(
     what,
     withClock(async (elapse) => {
-      for (const rate of await ratesOf(new Rates(limits), users, elapse))
+      for (const rate of await ratesOf(new RelayRateLimiter(limits), users, elapse))
         assert.ok(rate > 19 * RATE && rate < 21 * RATE, `${rate}`);
     }),
   );

@@ -1,7 +1,7 @@
 // Log rules 6 for a cluster that admits only the invited.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isOver } from '../../../cluster/state/access/open-invitations.ts';
+import { isInvitationExhausted } from '../../../cluster/state/access/open-invitations.ts';
 import { ok, passwordOf, refused, tokenOf, World } from './world.ts';
 
 const test = suite('cluster/state closed');
@@ -47,7 +47,7 @@ test('an invitation keeps its date over the upgrade and a month without commands
     world.restart();
     const { invitations, elapsed } = world.state;
     assert.equal(
-      [dateMs - 1, dateMs].map((nowMs) => isOver(invitations.get(invitation_id)!, elapsed, nowMs)),
+      [dateMs - 1, dateMs].map((nowMs) => isInvitationExhausted(invitations.get(invitation_id)!, elapsed, nowMs)),
       [false, true],
     );
   }

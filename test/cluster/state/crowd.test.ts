@@ -12,7 +12,7 @@ import { batchLocator } from '../../../cluster/state/queries/batch-locator.ts';
 import { listLastCopies, listOnlyCopies } from '../../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../../cluster/state/queries/locating.ts';
 import { locateHolders } from '../../../cluster/state/queries/proof-queries.ts';
-import { type MissingPiecesOf, noMissingPieces } from '../../../cluster/state/queries/queries.ts';
+import { type ServablePiecesOf, allPiecesServable } from '../../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { type Holdings, hashOf, TestFolder } from './folder.ts';
@@ -139,17 +139,17 @@ test('a batch is located as its files are one by one, also after a change and be
   const { world, folders } = team(3);
   const [ann, bob] = folders as [TestFolder, TestFolder];
   ann.commit(['a', 'b', 'c'].map((path) => ann.put(path)));
-  const compare = (missingPiecesOf: MissingPiecesOf) => {
+  const compare = (servablePiecesOf: ServablePiecesOf) => {
     for (const name of ['user1', 'user2']) {
       const { daemon } = world.state.sessions.get(world.session(name))!;
-      const locate = batchLocator(world.state, world.state.groups.get('g')!, daemon, missingPiecesOf);
+      const locate = batchLocator(world.state, world.state.groups.get('g')!, daemon, servablePiecesOf);
       for (const item of ['a', 'b', 'c'].map((file_name) => ({ file_name, manifest_hash: hashOf(file_name) })))
-        assert.equal(locate(item), locateFile(world.state, world.actor(name), { ...G, ...item }, missingPiecesOf));
+        assert.equal(locate(item), locateFile(world.state, world.actor(name), { ...G, ...item }, servablePiecesOf));
     }
   };
-  compare(noMissingPieces);
+  compare(allPiecesServable);
   bob.commit([], { hold: ['b', 'c'] });
-  compare(noMissingPieces);
+  compare(allPiecesServable);
   compare((_session, _group, file) => (file === 'c' ? 0 : null));
 });
 

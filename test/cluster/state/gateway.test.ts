@@ -6,14 +6,14 @@ import { loginWaitMs } from '../../../cluster/state/access/attempts.ts';
 import { toHex } from '../../../cluster/state/base/bytes.ts';
 import { SESSIONS_PER_USER_MAX } from '../../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../../cluster/state/log/types.ts';
-import { sessionInfo, standingOfBearer } from '../../../cluster/state/lookups.ts';
+import { sessionInfo, ticketBearerStatus } from '../../../cluster/state/lookups.ts';
 import { listLinks } from '../../../cluster/state/queries/link-listing.ts';
 import {
   findLinkEntry,
   linkContent,
   listLinkDirectory,
   requireLink,
-  viewOf,
+  linkViewOf,
 } from '../../../cluster/state/queries/link-queries.ts';
 import { locateFile } from '../../../cluster/state/queries/locating.ts';
 import { listMembers } from '../../../cluster/state/queries/queries.ts';
@@ -271,7 +271,7 @@ test('a link to the newest reaches no version from before it, and no directory t
   assert.equal(findLinkEntry(world.state, link, { path: 'secret', revision: old }).entry?.hash, hashOf('v2'));
   ann.commit([ann.mkdir('secret')]);
   assert.is(
-    codeOf(() => viewOf(world.state, link)),
+    codeOf(() => linkViewOf(world.state, link)),
     'NO_SUCH_LINK',
   );
 });
@@ -303,7 +303,7 @@ test('a link ends for good when it is revoked, expires, or its maker loses the r
     const hash = hashHex(world.state);
     world.restart();
     assert.is(hashHex(world.state), hash);
-    const standing = () => standingOfBearer(world.state, { ...G, user_id: 'bob', fingerprint: fingerprintOf('s') });
+    const standing = () => ticketBearerStatus(world.state, { ...G, user_id: 'bob', fingerprint: fingerprintOf('s') });
     assert.is(standing(), 'valid');
     assert.ok(isWorkDue(world.state, world.state.elapsed + 2 * HOUR_MS));
     end(world);

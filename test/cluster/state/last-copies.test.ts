@@ -8,7 +8,7 @@ import { history } from '../../../cluster/state/queries/version-queries.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { lastCopiesCondition } from '../../../codec/tracker/last-copies.ts';
 import { endMembership } from '../../../daemon/control/accounts/leaving.ts';
-import { addCopies } from '../../../daemon/control/base/only-copies.ts';
+import { collectOnlyCopies } from '../../../daemon/control/base/only-copies.ts';
 import { TestFolder } from './folder.ts';
 import { fingerprintOf, ok, refused, World } from './world.ts';
 
@@ -82,7 +82,7 @@ test('nor with other ones, although their number is the same', async () => {
   const leavers = { ...G, user_id: 'bob', fingerprint: null, after: null, limit: 100 };
   let isSwapped = false;
   const { only_copies } = await endMembership(
-    () => addCopies([listLastCopies(world.state, world.actor('ann'), leavers)]),
+    () => collectOnlyCopies([listLastCopies(world.state, world.actor('ann'), leavers)]),
     async (condition) => {
       if (!isSwapped) ann.commit([], { hold: ['his'], evict: [['hers', 1]] });
       isSwapped = true;
@@ -111,7 +111,7 @@ test('the daemon names a copy that became the last one after its listing, and no
     const leavers = { ...G, user_id: 'bob', fingerprint: null, after: null, limit: 100 };
     let count = 0;
     const { only_copies } = await endMembership(
-      () => addCopies([listLastCopies(world.state, world.actor('ann'), leavers)]),
+      () => collectOnlyCopies([listLastCopies(world.state, world.actor('ann'), leavers)]),
       async (condition) => {
         if (count < changeCount) bob.commit([bob.put(String(count++))]);
         const { reply } = world.run('ann', 'remove_member', { ...G, user_id: 'bob', ...condition });

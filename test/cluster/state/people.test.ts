@@ -4,15 +4,15 @@ import * as assert from 'uvu/assert';
 import { findDisplayName, listColleagues, listOwnGroups } from '../../../cluster/state/queries/people-queries.ts';
 import { listGroups, listInvitations, listMembers } from '../../../cluster/state/queries/queries.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
-import type { Named } from '../../../codec/tracker/people-api.ts';
+import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import { TestFolder } from './folder.ts';
 import { ALL, fingerprintOf, hashHex, ok, passwordOf, refused, START_MS, secretHashOf, told, World } from './world.ts';
 
 const test = suite('cluster/state people');
 const ID = 'aaaaaaaaaaaa';
-const SERVER: Named = { kind: 'server' };
-const user = (id: string): Named => ({ kind: 'user', id });
-const group = (id: string): Named => ({ kind: 'group', id });
+const SERVER: NameSubject = { kind: 'server' };
+const user = (id: string): NameSubject => ({ kind: 'user', id });
+const group = (id: string): NameSubject => ({ kind: 'group', id });
 
 /** ann owns g (with bob and cat), h and i. dan and eve are in no group. */
 function firm(by_invitation = true): World {
@@ -46,9 +46,9 @@ const invite = (world: World, by: string, group_id: string, ...further: string[]
   });
 const accept = (world: World, id: string) =>
   world.run(id, 'accept_invitation', { invitation_id: ID, secret_hash: secretHashOf('s') });
-const setName = (world: World, by: string, of: Named, display_name: string | null) =>
+const setName = (world: World, by: string, of: NameSubject, display_name: string | null) =>
   world.run(by, 'set_display_name', { of, display_name });
-const nameOf = (world: World, of: Named) => findDisplayName(world.state, world.actor('ann'), { of }).display_name;
+const nameOf = (world: World, of: NameSubject) => findDisplayName(world.state, world.actor('ann'), { of }).display_name;
 const retire = (world: World, group_id: string, user_id: string) =>
   ok(world.run('ann', 'retire_computer', { group_id, user_id, fingerprint: fingerprintOf(user_id) }));
 

@@ -2,7 +2,7 @@
 // made from the present state, so that most are accepted.
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import type { Applied } from '../../../cluster/state/log/types.ts';
-import { mayUse } from '../../../cluster/state/lookups.ts';
+import { mayUseGroup } from '../../../cluster/state/lookups.ts';
 import type { Entry } from '../../../cluster/state/model/entry.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { CommitStep } from '../../../codec/tracker/tree-rpc.ts';
@@ -276,7 +276,7 @@ export class RandomLog {
     if (!world.state.users.has(user_id)) world.createUser(user_id);
     if (!world.state.sessions.has(world.session(daemon))) world.login(user_id, daemon);
     const group = world.state.groups.get(group_id);
-    if (group?.members.has(user_id) && !mayUse(world.state, group_id, world.actor(daemon)))
+    if (group?.members.has(user_id) && !mayUseGroup(world.state, group_id, world.actor(daemon)))
       world.login(user_id, daemon);
     if (group === undefined) return world.run(daemon, 'create_group', { group_id });
     world.run(daemon, 'join_group', { group_id });

@@ -1,7 +1,7 @@
 // Restoring and rewinding by entry id: what comes back, and where, after directories were renamed.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { groupDeletions, restoreRow } from '../../../daemon/folder/browse/trash.ts';
+import { groupDeletions, restoreTrashRow } from '../../../daemon/folder/browse/trash.ts';
 import { listDeleted, restoreDirectory } from '../../../daemon/folder/rewind/restore.ts';
 import { hashOf, TestFolder } from './folder.ts';
 import { rewindIn, trackersOf } from './group-trackers.ts';
@@ -142,7 +142,7 @@ test("the page's Trash restores one deletion, links and empty directories includ
       ['e', 0, true],
     ],
   );
-  assert.is(await restoreRow(trackers, rows[0]!), 2);
+  assert.is(await restoreTrashRow(trackers, rows[0]!), 2);
   assert.equal(paths(), ['d/', 'd/e/', 'd/f', 'd/l -> f']);
 });
 

@@ -1,7 +1,7 @@
 // What a listing of the Trash reads: only the directories that have something deleted, with the same result as from all.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { deletedAt, directoriesWithDeleted, listDeleted } from '../../../cluster/state/queries/trash.ts';
+import { deletedRowsUnder, directoriesWithDeleted, listDeleted } from '../../../cluster/state/queries/trash.ts';
 import { TestFolder } from './folder.ts';
 import { World } from './world.ts';
 
@@ -63,7 +63,7 @@ test('it finds what a walk of all directories finds, from every name on', () => 
   const { state } = world;
   const group = state.groups.get('g')!;
   const found = (path: string, from: string, only: ReturnType<typeof directoriesWithDeleted>) =>
-    [...deletedAt(state, group, path, from, only)]
+    [...deletedRowsUnder(state, group, path, from, only)]
       .filter(({ rows }) => rows.length > 0)
       .map(({ name, rows }) => [name, rows.map(({ dir, retired }) => `${dir.id} ${retired}`)] as const);
   const only = directoriesWithDeleted(state, group);

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { entrySizeOf, metadataSizeOf } from '../../../cluster/state/base/limits.ts';
 import type { Directory } from '../../../cluster/state/model/directories.ts';
 import type { Entry } from '../../../cluster/state/model/entry.ts';
-import { COUNTED, type Group } from '../../../cluster/state/model/records.ts';
+import { COUNTED_KINDS, type Group } from '../../../cluster/state/model/records.ts';
 import type { State } from '../../../cluster/state/model/state.ts';
 import { storedName } from '../../../cluster/state/storage/database.ts';
-import { receives } from '../../../cluster/state/tree/folders.ts';
+import { isReceivingMode } from '../../../cluster/state/tree/folders.ts';
 import { versionsAt } from '../../../cluster/state/tree/versions.ts';
 import { isInsideSymlink, parentOf, pathProblem } from '../../../codec/group-path.ts';
 
@@ -23,7 +23,7 @@ export function rowsOf(state: State, { number }: Group): Entry[] {
 export function checkTree(state: State): void {
   const groups = [...state.groups.values()];
   const rows = groups.flatMap((group) => checkGroup(state, group));
-  for (const what of COUNTED) assert.equal(state.totals[what], sum(groups.map(({ counts }) => counts[what])), what);
+  for (const what of COUNTED_KINDS) assert.equal(state.totals[what], sum(groups.map(({ counts }) => counts[what])), what);
   for (const user of state.users.values()) {
     const own = rows.filter(({ publisher }) => publisher === user);
     assert.equal(user.metadataBytes, sum(own.map(bytesOf)));
@@ -38,7 +38,7 @@ export function checkTree(state: State): void {
   for (const { group, daemon, mode } of state.folders.items()) {
     assert.ok(group.members.has(daemon.user.id), 'a folder is that of a member');
     assert.equal(daemon.user.daemons.get(daemon.fingerprint), daemon);
-    if (receives(mode)) assert.ok(state.keepers.get(group, daemon), 'a receiving folder keeps its group');
+    if (isReceivingMode(mode)) assert.ok(state.keepers.get(group, daemon), 'a receiving folder keeps its group');
   }
   if (state.jobs.size > 0) return;
   const count = (table: string, where = 'true') => state.storage.number(`SELECT count(*) FROM ${table} WHERE ${where}`);
@@ -64,7 +64,7 @@ function checkGroup(state: State, group: Group): Entry[] {
   const spans = state.spans.table.select(null, 'tree = ?', number);
   const events = state.events.table.select(null, 'tree = ?', number);
   const moves = state.directories.moves.select(null, 'tree = ?', number);
-  assert.deepEqual(Object.fromEntries(COUNTED.map((what) => [what, counts[what]])), {
+  assert.deepEqual(Object.fromEntries(COUNTED_KINDS.map((what) => [what, counts[what]])), {
     files: entries.filter(({ kind }) => kind === 'file').length,
     entries: tree ? entries.length : 0,
     tombstones: rows.length - entries.length - versions.length,
@@ -95,7 +95,7 @@ function checkGroup(state: State, group: Group): Entry[] {
     ...spans.map(({ dir }) => dir),
     ...moves.flatMap(({ dir, old_parent }) => [dir, old_parent]),
   ]);
-  for (const directory of [state.directories.topOf(group), ...directories])
+  for (const directory of [state.directories.rootOf(group), ...directories])
     checkDirectory(state, directory, rows, directories, used);
   for (const file of rows) if (file.kind === 'file') checkVersion(state, file);
   if (tree === null) return rows;

@@ -9,7 +9,7 @@ import { decodeCommand, encodeCommand } from '../../../cluster/state/log/command
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../../cluster/state/log/types.ts';
 import { type State, stateHash } from '../../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../../cluster/state/open.ts';
-import { listFiles, type MissingPiecesOf, type PageParams } from '../../../cluster/state/queries/queries.ts';
+import { listFiles, type ServablePiecesOf, type PageParams } from '../../../cluster/state/queries/queries.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { toRows } from '../../../codec/wire/columns.ts';
@@ -188,8 +188,8 @@ export class World {
   }
 
   /** The files that a daemon sees in a group, as rows. */
-  files(daemon: string, group_id: string, page: PageParams = ALL, missingPiecesOf?: MissingPiecesOf) {
-    const { columns, next } = listFiles(this.state, this.actor(daemon), { group_id, ...page }, missingPiecesOf);
+  files(daemon: string, group_id: string, page: PageParams = ALL, servablePiecesOf?: ServablePiecesOf) {
+    const { columns, next } = listFiles(this.state, this.actor(daemon), { group_id, ...page }, servablePiecesOf);
     return { files: toRows(columns), next };
   }
 

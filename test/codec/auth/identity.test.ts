@@ -5,12 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   fingerprintOf,
-  isCurrent,
+  isWithinValidity,
   makeClusterKeyPem,
   makeDaemonIdentity,
   makeTrackerIdentity,
   parseClusterKeyPem,
-  roleOf,
+  peerRoleOf,
   type TlsIdentity,
   verifyTrackerChain,
 } from '../../../codec/auth/identity.ts';
@@ -48,7 +48,7 @@ const pinOurs = (fingerprint: string) => fingerprint === ours.fingerprint;
 const test = suite('identity');
 
 test('a tracker of this cluster is known by number, whatever key it made today', async () => {
-  assert.equal(roleOf(chainOf(tracker)[0]!, [ours.publicKey], NOW), { role: 'tracker', number: 2 });
+  assert.equal(peerRoleOf(chainOf(tracker)[0]!, [ours.publicKey], NOW), { role: 'tracker', number: 2 });
   const { clusterKey, number } = verifyTrackerChain(chainOf(tracker), pinOurs, NOW);
   assert.is(number, 2);
   assert.is(fingerprintOf(clusterKey), ours.fingerprint);
@@ -59,13 +59,13 @@ test('a tracker of this cluster is known by number, whatever key it made today',
 
 test('a daemon is known by its key', () => {
   const [leaf] = chainOf(daemon);
-  assert.equal(roleOf(leaf!, [ours.publicKey], NOW), { role: 'daemon', fingerprint: daemon.fingerprint });
+  assert.equal(peerRoleOf(leaf!, [ours.publicKey], NOW), { role: 'daemon', fingerprint: daemon.fingerprint });
   assert.match(daemon.fingerprint, /^[0-9a-f]{64}$/);
   assert.is(fingerprintOf(leaf!.publicKey), daemon.fingerprint);
 });
 
 test('a tracker of another cluster is a mere daemon to trackers, and untrusted to daemons', () => {
-  assert.is(roleOf(chainOf(foreignTracker)[0]!, [ours.publicKey], NOW).role, 'daemon');
+  assert.is(peerRoleOf(chainOf(foreignTracker)[0]!, [ours.publicKey], NOW).role, 'daemon');
   untrusted(() => verifyTrackerChain(chainOf(foreignTracker), pinOurs, NOW), foreign.fingerprint);
 });
 
@@ -81,20 +81,20 @@ test('a daemon that pretends to be a tracker is refused', async () => {
   // Named like a tracker, signed by itself: its own key as "the cluster".
   const own = newCluster();
   const impostor = await makeTrackerIdentity(own.privateKey, 1);
-  assert.is(roleOf(chainOf(impostor)[0]!, [ours.publicKey], NOW).role, 'daemon');
+  assert.is(peerRoleOf(chainOf(impostor)[0]!, [ours.publicKey], NOW).role, 'daemon');
   untrusted(() => verifyTrackerChain(chainOf(impostor), pinOurs, NOW), 'not the one trusted');
 });
 
 test('the certificate of the cluster itself is no tracker', () => {
   const [, authority] = chainOf(tracker);
-  assert.is(roleOf(authority!, [ours.publicKey], NOW).role, 'daemon');
+  assert.is(peerRoleOf(authority!, [ours.publicKey], NOW).role, 'daemon');
   untrusted(() => verifyTrackerChain([authority!, authority!], pinOurs, NOW), 'not one of a tracker');
 });
 
 test('during a rotation trackers under either key are trackers', () => {
   const both = [foreign.publicKey, ours.publicKey];
-  assert.is(roleOf(chainOf(tracker)[0]!, both, NOW).role, 'tracker');
-  assert.is(roleOf(chainOf(foreignTracker)[0]!, both, NOW).role, 'tracker');
+  assert.is(peerRoleOf(chainOf(tracker)[0]!, both, NOW).role, 'tracker');
+  assert.is(peerRoleOf(chainOf(foreignTracker)[0]!, both, NOW).role, 'tracker');
 });
 
 test('two live keys vouch for each other: whoever trusts either meets both', async () => {
@@ -132,9 +132,9 @@ test("a tracker's certificate is valid by any clock; one with an end is valid un
     assert.is(verifyTrackerChain(chainOf(tracker), pinOurs, nowMs).number, 2);
   }
   const [ending] = chainOf(daemon);
-  assert.ok(isCurrent(ending!, NOW - 4 * YEAR_MS));
-  assert.not.ok(isCurrent(ending!, NOW - 6 * YEAR_MS));
-  assert.not.ok(isCurrent(ending!, NOW + 51 * YEAR_MS));
+  assert.ok(isWithinValidity(ending!, NOW - 4 * YEAR_MS));
+  assert.not.ok(isWithinValidity(ending!, NOW - 6 * YEAR_MS));
+  assert.not.ok(isWithinValidity(ending!, NOW + 51 * YEAR_MS));
 });
 
 test('a cluster key file holds one or two Ed25519 keys', () => {
@@ -167,7 +167,7 @@ test('over real TLS 1.3 both sides see the other’s leaf and chain', async () =
   const server = createServer(
     { key: tracker.keyPem, cert: tracker.certPem, requestCert: true, rejectUnauthorized: false, minVersion: 'TLSv1.3' },
     (socket) => {
-      seenByServer.push(roleOf(socket.getPeerX509Certificate()!, [ours.publicKey], NOW));
+      seenByServer.push(peerRoleOf(socket.getPeerX509Certificate()!, [ours.publicKey], NOW));
       socket.end();
     },
   );

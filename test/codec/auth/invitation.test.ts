@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeInvitation, encodeInvitation, hashSecret, type Invitation } from '../../../codec/auth/invitation.ts';
+import { decodeInvitation, encodeInvitation, hashInvitationSecret, type Invitation } from '../../../codec/auth/invitation.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { fc } from '../../harness/fast-check.ts';
 
@@ -119,8 +119,8 @@ test('prose is no newer code, and two codes are not guessed between', () => {
 });
 
 test('the hash belongs to the invitation', () => {
-  assert.is(hashSecret(lab).length, 32);
-  assert.not.equal(hashSecret(lab), hashSecret({ ...lab, id: 'ffffffffffff' }));
+  assert.is(hashInvitationSecret(lab).length, 32);
+  assert.not.equal(hashInvitationSecret(lab), hashInvitationSecret({ ...lab, id: 'ffffffffffff' }));
 });
 
 test.run();

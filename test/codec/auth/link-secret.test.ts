@@ -8,7 +8,7 @@ import {
   linkUrlsOf,
   parseGatewayUrl,
   parseLinkSecret,
-  reachOf,
+  urlReachability,
 } from '../../../codec/auth/link-secret.ts';
 
 const test = suite('codec link-secret');
@@ -41,7 +41,7 @@ test('an address is private if only a local network or a VPN reaches its host', 
     public: '203.0.113.5 172.32.0.1 [2001:db8::1] files.example.org local.example.org',
   };
   for (const [reach, all] of Object.entries(hosts))
-    for (const host of all.split(' ')) assert.is(reachOf(`https://${host}`), reach, host);
+    for (const host of all.split(' ')) assert.is(urlReachability(`https://${host}`), reach, host);
 });
 
 test.run();

@@ -1,11 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  generateAppSecret,
+  generateTotpSecret,
   generateRecoveryCode,
   hashRecoveryCode,
   isRecoveryCode,
-  parseAppSecret,
+  parseTotpSecret,
   stepOfCode,
 } from '../../../codec/auth/one-time-code.ts';
 
@@ -34,10 +34,10 @@ test('a recovery code is read as people copy it by hand', () => {
 });
 
 test('a secret is read in groups and in lower case, and its address names the account', () => {
-  assert.equal(parseAppSecret('gezd gnbv gy3t qojq GEZDGNBVGY3TQOJQ==\n'), SECRET);
-  assert.is(parseAppSecret('GEZDGNBVGY3TQOJ1'), null);
-  const { secret, uri } = generateAppSecret('ann@[2001:db8::1]');
-  assert.is(parseAppSecret(secret)!.length, 20);
+  assert.equal(parseTotpSecret('gezd gnbv gy3t qojq GEZDGNBVGY3TQOJQ==\n'), SECRET);
+  assert.is(parseTotpSecret('GEZDGNBVGY3TQOJ1'), null);
+  const { secret, uri } = generateTotpSecret('ann@[2001:db8::1]');
+  assert.is(parseTotpSecret(secret)!.length, 20);
   assert.is(decodeURIComponent(new URL(uri).pathname), '/mini-torrent:ann@[2001-db8--1]');
 });
 

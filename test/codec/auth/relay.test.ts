@@ -5,9 +5,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
-  openPass,
+  verifyPass,
   PASS_TTL_MS,
-  proveFor,
+  signRelayChallenge,
   readRelayFrame,
   signPass,
   writeRelayFrame,
@@ -31,23 +31,23 @@ function refuses(why: string, open: () => unknown): void {
 }
 
 test('both of the two keys are let in, each as its own side; nobody else, no other pass, and no proof of yesterday', () => {
-  const open = (shown: ReturnType<typeof proveFor>, asked = nonce, nowMs = 0) =>
-    openPass(shown as never, asked, [cluster], nowMs);
-  assert.is(open(proveFor(pass(), nonce, bob)).side, 0);
-  assert.is(open(proveFor(pass(), nonce, ann)).side, 1);
-  refuses('another key', () => open(proveFor(pass(), nonce, eve)));
-  refuses('a stolen proof', () => open(proveFor(pass(), nonce, ann), Uint8Array.from(randomBytes(32))));
+  const open = (shown: ReturnType<typeof signRelayChallenge>, asked = nonce, nowMs = 0) =>
+    verifyPass(shown as never, asked, [cluster], nowMs);
+  assert.is(open(signRelayChallenge(pass(), nonce, bob)).side, 0);
+  assert.is(open(signRelayChallenge(pass(), nonce, ann)).side, 1);
+  refuses('another key', () => open(signRelayChallenge(pass(), nonce, eve)));
+  refuses('a stolen proof', () => open(signRelayChallenge(pass(), nonce, ann), Uint8Array.from(randomBytes(32))));
   refuses('the key of one, the proof of another', () =>
-    open({ ...proveFor(pass(), nonce, eve), key: proveFor(pass(), nonce, ann).key }),
+    open({ ...signRelayChallenge(pass(), nonce, eve), key: signRelayChallenge(pass(), nonce, ann).key }),
   );
-  refuses('another cluster', () => open(proveFor(pass(eve), nonce, ann)));
-  refuses('too late', () => open(proveFor(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS + 1));
+  refuses('another cluster', () => open(signRelayChallenge(pass(eve), nonce, ann)));
+  refuses('too late', () => open(signRelayChallenge(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS + 1));
   assert.is(
-    open(proveFor(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS).side,
+    open(signRelayChallenge(pass(), nonce, ann), nonce, PASS_TTL_MS + CLOCK_SKEW_MS).side,
     1,
     'by a clock that is a minute ahead',
   );
-  refuses('noise', () => open({ ...proveFor(pass(), nonce, ann), pass: Uint8Array.from(randomBytes(100)) }));
+  refuses('noise', () => open({ ...signRelayChallenge(pass(), nonce, ann), pass: Uint8Array.from(randomBytes(100)) }));
 });
 
 test('a frame is read to its last byte and not further: what follows is not ours', async () => {

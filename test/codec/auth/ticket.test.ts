@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CLOCK_SKEW_MS, openTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../../codec/auth/ticket.ts';
+import { CLOCK_SKEW_MS, verifyTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../../codec/auth/ticket.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
@@ -24,7 +24,7 @@ const TICKET: Ticket = {
 
 function refused(bytes: Uint8Array, says: string, nowMs = NOW, accepted: KeyObject[] = keys): void {
   try {
-    openTicket(bytes, accepted, nowMs);
+    verifyTicket(bytes, accepted, nowMs);
   } catch (error) {
     assert.ok(isMtError(error, 'FORBIDDEN'), String(error));
     assert.match((error as Error).message, says);
@@ -40,7 +40,7 @@ test('opens to what was signed, and fits its limit with the longest names', () =
   for (const ticket of [TICKET, longest]) {
     const bytes = signTicket(ticket, cluster.privateKey);
     assert.ok(bytes.length <= TICKET_BYTES_MAX);
-    const back = openTicket(bytes, keys, NOW);
+    const back = verifyTicket(bytes, keys, NOW);
     assert.equal(
       { ...back, manifest_hash: [...back.manifest_hash] },
       { ...ticket, manifest_hash: [...ticket.manifest_hash] },
@@ -50,16 +50,16 @@ test('opens to what was signed, and fits its limit with the longest names', () =
 
 test('during a rotation both keys are accepted, and no third one', () => {
   const bytes = signTicket(TICKET, other.privateKey);
-  assert.is(openTicket(bytes, [cluster.publicKey, other.publicKey], NOW).user_id, 'alice');
+  assert.is(verifyTicket(bytes, [cluster.publicKey, other.publicKey], NOW).user_id, 'alice');
   refused(bytes, 'not signed by this cluster');
   refused(bytes, 'not signed by this cluster', NOW, []);
 });
 
 test('is valid from not_before, less the skew of clocks, until its expiry and not a millisecond longer', () => {
   const bytes = signTicket(TICKET, cluster.privateKey);
-  openTicket(bytes, keys, NOW - CLOCK_SKEW_MS);
+  verifyTicket(bytes, keys, NOW - CLOCK_SKEW_MS);
   refused(bytes, 'not valid yet', NOW - CLOCK_SKEW_MS - 1);
-  openTicket(bytes, keys, TICKET.expires_at);
+  verifyTicket(bytes, keys, TICKET.expires_at);
   refused(bytes, 'expired', TICKET.expires_at + 1);
 });
 
@@ -122,7 +122,7 @@ test('keys of another kind accept nothing, and throw nothing else', () => {
   const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey;
   for (const key of [ec, x25519]) {
     try {
-      openTicket(bytes, [key], NOW);
+      verifyTicket(bytes, [key], NOW);
       assert.unreachable();
     } catch (error) {
       assert.ok(error instanceof Error && error.name !== 'Assertion');

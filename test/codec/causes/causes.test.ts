@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { CAUSES, causeOf, plainText, plainWords, prefixed, withCause } from '../../../codec/causes/causes.ts';
+import { CAUSES, causeOf, reasonTextForPage, errorTextForPage, prefixReason, withCause } from '../../../codec/causes/causes.ts';
 import { bareErrorSchema, errorWireSchema, MtError, noQuorum, withCommand } from '../../../codec/errors.ts';
 import { decodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
@@ -16,7 +16,7 @@ const sent = (error: MtError) => v.parse(errorWireSchema, JSON.parse(JSON.string
 
 test('a page and a notification have no technical term and no command', () => {
   for (const cause of Object.keys(CAUSES)) {
-    const words = `${plainText({ cause, message: 'x', args: allArgs('x') })} ${causeOf({ cause })!.notice ?? ''}`;
+    const words = `${reasonTextForPage({ cause, message: 'x', args: allArgs('x') })} ${causeOf({ cause })!.notice ?? ''}`;
     assert.not.match(words, JARGON, `${cause}: ${words}`);
   }
 });
@@ -24,7 +24,7 @@ test('a page and a notification have no technical term and no command', () => {
 test('no argument is reworded', () => {
   for (const cause of Object.keys(CAUSES)) {
     const [withName, withMark] = [NAME, '\0'].map((value) =>
-      plainText({ cause, message: value, args: allArgs(value) }),
+      reasonTextForPage({ cause, message: value, args: allArgs(value) }),
     );
     assert.is(withName, withMark!.replaceAll('\0', NAME));
   }
@@ -34,20 +34,20 @@ test('an error keeps its cause and its command between programs, and its release
   const reason = withCause('It is locked', 'ask_to_unlock', { user: 'ann' });
   const wire = sent(MtError.fromWire(sent(new MtError('LOCKED', reason, withCommand('See: ', 'mt list_locks lab')))));
   assert.equal(wire, { code: 'LOCKED', suggestion: 'See: mt list_locks lab', command: 'mt list_locks lab', ...reason });
-  assert.equal(plainWords(wire), { message: 'It is locked', advice: 'Ask ann to unlock it.' });
+  assert.equal(errorTextForPage(wire), { message: 'It is locked', advice: 'Ask ann to unlock it.' });
   // Release 0.1.0 refuses other fields.
   assert.ok(v.is(v.strictObject(bareErrorSchema.entries), MtError.fromWire(wire).toWire(1)));
 });
 
 test('a page shows a suggestion unless it names a command', () => {
-  const advice = (error: MtError) => plainWords(sent(error)).advice;
+  const advice = (error: MtError) => errorTextForPage(sent(error)).advice;
   assert.is(advice(new MtError('USAGE', 'No', 'Choose another one.')), 'Choose another one.');
   assert.is(advice(new MtError('USAGE', 'No', withCommand('See: ', 'mt status'))), null);
 });
 
 test('a page says what came before a cause', () => {
-  const error = new MtError('NO_QUORUM', prefixed('It stopped part of the way. ', noQuorum().reason));
-  assert.is(plainWords(sent(error)).message, 'It stopped part of the way. The server is not available');
+  const error = new MtError('NO_QUORUM', prefixReason('It stopped part of the way. ', noQuorum().reason));
+  assert.is(errorTextForPage(sent(error)).message, 'It stopped part of the way. The server is not available');
 });
 
 test('another member cannot choose a cause', () => {

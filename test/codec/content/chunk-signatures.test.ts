@@ -7,7 +7,7 @@ import {
   decodeSignatures,
   encodeSignatures,
   findChunk,
-  isChunk,
+  matchesChunk,
   SIGNATURES_SIZE_MAX,
 } from '../../../codec/content/chunk-signatures.ts';
 
@@ -31,10 +31,10 @@ test('each chunk is known again wherever it lies, and no other bytes are taken f
     );
     for (const chunk of chunks) {
       const own = Buffer.from(bytes.subarray(chunk.offset, chunk.offset + chunk.size));
-      assert.ok(isChunk(own, chunk));
+      assert.ok(matchesChunk(own, chunk));
       own[own.length - 1]! ^= 1;
-      assert.not(isChunk(own, chunk));
-      assert.not(isChunk(own.subarray(1), chunk));
+      assert.not(matchesChunk(own, chunk));
+      assert.not(matchesChunk(own.subarray(1), chunk));
     }
   }
 });

@@ -11,12 +11,12 @@ test('strangers and guests of one address are limited, and room comes back', () 
   assert.ok(admission.enter('a1', '10.0.0.1', never));
   assert.ok(admission.enter('a2', '10.0.0.1', never));
   assert.not.ok(admission.enter('a3', '10.0.0.1', never), 'two strangers an address');
-  assert.ok(admission.welcome('a1'));
+  assert.ok(admission.markAuthenticated('a1'));
   assert.ok(admission.enter('a3', '10.0.0.1', never));
-  admission.welcome('a2');
-  admission.welcome('a3');
+  admission.markAuthenticated('a2');
+  admission.markAuthenticated('a3');
   assert.ok(admission.enter('a4', '10.0.0.1', never));
-  admission.welcome('a4');
+  admission.markAuthenticated('a4');
   assert.not.ok(admission.enter('a5', '10.0.0.1', never), 'four connections an address');
   admission.leave('a1');
   admission.leave('a1');
@@ -30,14 +30,14 @@ test('the oldest stranger makes room; who has shown that it belongs here stays',
   const ended: string[] = [];
   const enter = (name: string, address: string) => admission.enter(name, address, () => ended.push(name));
   enter('old', '10.0.0.1');
-  admission.welcome('old');
+  admission.markAuthenticated('old');
   for (const n of [2, 3, 4, 5]) assert.ok(enter(`s${n}`, `10.0.0.${n}`));
   assert.equal(ended, ['s2']);
-  assert.not.ok(admission.welcome('s2'), 'too late');
-  for (const n of [3, 4, 5]) admission.welcome(`s${n}`);
+  assert.not.ok(admission.markAuthenticated('s2'), 'too late');
+  for (const n of [3, 4, 5]) admission.markAuthenticated(`s${n}`);
   for (const n of [6, 7]) {
     assert.ok(enter(`s${n}`, `10.0.0.${n}`));
-    admission.welcome(`s${n}`);
+    admission.markAuthenticated(`s${n}`);
   }
   assert.is(admission.size, 6);
   assert.not.ok(enter('s8', '10.0.0.8'), 'full, and nobody left who could make room');

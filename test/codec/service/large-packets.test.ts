@@ -4,7 +4,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeDaemonIdentity } from '../../../codec/auth/identity.ts';
-import { answersSmallPackets } from '../../../codec/service/large-packets.ts';
+import { respondsToSmallPackets } from '../../../codec/service/large-packets.ts';
 
 const test = suite('large-packets');
 const PACKET_SIZE_MAX = 1_400;
@@ -36,7 +36,7 @@ test('only small packets pass: known by an answer to a small hello', async () =>
     pass(far, near);
   });
   const port = await listen(line);
-  assert.is(await answersSmallPackets({ host: '127.0.0.1', port }), true);
+  assert.is(await respondsToSmallPackets({ host: '127.0.0.1', port }), true);
   line.close();
   peer.close();
 });
@@ -44,7 +44,7 @@ test('only small packets pass: known by an answer to a small hello', async () =>
 test('a program that takes connections and says nothing is no such line', async () => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   const port = await listen(silent);
-  assert.is(await answersSmallPackets({ host: '127.0.0.1', port }, 300), false);
+  assert.is(await respondsToSmallPackets({ host: '127.0.0.1', port }, 300), false);
   silent.close();
 });
 

@@ -2,7 +2,7 @@
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readableLine } from '../../../codec/service/log-text.ts';
+import { formatLogLine } from '../../../codec/service/log-text.ts';
 
 const test = suite('log for people');
 
@@ -10,7 +10,7 @@ const test = suite('log for people');
 function shown(write: (log: pino.Logger) => void, isColoured = false): string {
   const base = { tracker: 7 };
   const lines: string[] = [];
-  write(pino({ base }, { write: (line: string) => void lines.push(readableLine(line, base, isColoured)) }));
+  write(pino({ base }, { write: (line: string) => void lines.push(formatLogLine(line, base, isColoured)) }));
   return lines.join('').replace(/^\S*\d\d:\d\d:\d\d\S*/, 'TIME');
 }
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
-import { directoryName } from '../../../codec/text/directory-name.ts';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 import { fixedRuleOf } from '../../../daemon/folder/rules/ignore.ts';
 
 const test = suite('directory name');
@@ -26,7 +26,7 @@ const CASES: readonly [wanted: string, taken: string[], expected: string][] = [
 
 for (const [wanted, taken, expected] of CASES) {
   test(`${wanted} beside ${JSON.stringify(taken)}`, () => {
-    const name = directoryName(wanted, taken);
+    const name = safeDirectoryName(wanted, taken);
     assert.is(name, expected);
     assert.not.ok(isRefusedName(name, 'windows'));
     assert.is(fixedRuleOf(name), null);

@@ -1,16 +1,16 @@
 // Which texts are display names.
 import { suite } from 'uvu';
-import * as assert from 'uvu/assert';
 import { type Id, requireId } from '../../../codec/ids.ts';
-import { displayNameProblem, nameWithId, tidyDisplayName } from '../../../codec/text/display-name.ts';
+import { displayNameProblem, nameWithId, normalizeDisplayName } from '../../../codec/text/display-name.ts';
 import { escapeForNotifySend } from '../../../codec/text/notification-markup.ts';
+import * as assert from 'uvu/assert';
 
 const test = suite('codec/text display names');
 
 test('names in any script pass, as people type them', () => {
   const names = [' Anna  Mu\u0308ller ', "O'Brien & <Sons>", 'R&D / 2027', 'علی\u200cرضا', '😀'.repeat(64), '.git'];
-  for (const name of names) assert.is(displayNameProblem(tidyDisplayName(name)), null, name);
-  assert.is(tidyDisplayName(names[0]!), 'Anna Müller');
+  for (const name of names) assert.is(displayNameProblem(normalizeDisplayName(name)), null, name);
+  assert.is(normalizeDisplayName(names[0]!), 'Anna Müller');
 });
 
 test('empty, long, control and direction characters are refused', () => {

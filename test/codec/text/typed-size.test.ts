@@ -7,7 +7,7 @@ import {
   parseCount,
   parseDays,
   parseRate,
-  parseRoom,
+  parseQuota,
   parseSize,
 } from '../../../codec/text/typed-size.ts';
 
@@ -90,10 +90,10 @@ test('a count has no decimals, a day may have them, and room needs its unit', ()
   );
   for (const text of ['', '0', '1,500', '12']) assert.throws(() => parseDays('--x', text, 1e9), isMtError, text);
   assert.equal(
-    ['0', '50B', '50 G', '65536'].map((text) => parseRoom('--x', text)),
+    ['0', '50B', '50 G', '65536'].map((text) => parseQuota('--x', text)),
     [0, 50, 50 * G, 64 * K],
   );
-  for (const text of ['50', '10.000', '1,5']) assert.throws(() => parseRoom('--x', text), /would be only/, text);
+  for (const text of ['50', '10.000', '1,5']) assert.throws(() => parseQuota('--x', text), /would be only/, text);
 });
 
 test('a rate or a cache of a few bytes gets a warning', () => {

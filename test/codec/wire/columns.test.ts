@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import * as v from 'valibot';
 import { sha1Schema } from '../../../codec/ids.ts';
 import { decodeCbor, encodeCbor } from '../../../codec/wire/cbor.ts';
-import { columnsSchema, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
+import { columnsSchema, packColumns, toColumns, toRows } from '../../../codec/wire/columns.ts';
 import { lenient } from '../../../codec/wire/lenient.ts';
 
 const test = suite('columns');
@@ -34,16 +34,16 @@ test('a column that no row has is not sent', () => {
 
 test('a column whose values are all the same travels as one value; the first stays whole', () => {
   const rows = [1, 2, 3].map(() => ({ name: 'a', size: 7, by: null }));
-  const packed = pack(toColumns(row, rows));
+  const packed = packColumns(toColumns(row, rows));
   assert.equal(packed, { name: 'a\na\na', size: [7], by: [null] });
   assert.equal(toRows(sent(packed)), rows);
-  assert.equal(toRows(sent(pack(toColumns(row, [])))), []);
+  assert.equal(toRows(sent(packColumns(toColumns(row, [])))), []);
 });
 
 test('texts travel as one, a line each, unless one has several lines', () => {
   for (const names of [['a', ''], [''], ['a\nb', 'c'], ['é', '\r', '😀']]) {
     const rows = names.map((name) => ({ name, size: 1 }));
-    assert.equal(toRows(sent(pack(toColumns(row, rows)))), rows, JSON.stringify(names));
+    assert.equal(toRows(sent(packColumns(toColumns(row, rows)))), rows, JSON.stringify(names));
   }
   assert.throws(() => sent({ name: '\n'.repeat(1_000), size: [1] }), /should be/, 'more than a page');
 });

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CALL_COUNTS_MS, CALLS_AT_WORK_ALL_MAX, LARGE_CALLS_AT_WORK_BYTES_MAX } from '../../../codec/limits.ts';
+import { CALL_SLOT_MS_MAX, CALLS_RUNNING_TOTAL_MAX, LARGE_CALLS_RUNNING_BYTES_MAX } from '../../../codec/limits.ts';
 import { FairCalls } from '../../../codec/wire/fair-calls.ts';
 import { until } from '../../harness/until.ts';
 
@@ -69,7 +69,7 @@ test('large jobs under way are bounded in bytes, lanes in turn; small ones of ot
   const mallory = calls.lane(always);
   const eve = calls.lane(always);
   const alice = calls.lane(always);
-  const size = LARGE_CALLS_AT_WORK_BYTES_MAX / 2;
+  const size = LARGE_CALLS_RUNNING_BYTES_MAX / 2;
   const begun: string[] = [];
   const ends = new Map<string, () => void>();
   const job = (name: string) => (done: () => void) => {
@@ -108,11 +108,11 @@ test('calls of all lanes under way are bounded; what lasts long does not count, 
   };
   for (let i = 0; i < 20; i++) {
     const lane = calls.lane(always);
-    for (let n = 0; n < CALLS_AT_WORK_ALL_MAX / 10; n++) lane.push(flood, 10);
+    for (let n = 0; n < CALLS_RUNNING_TOTAL_MAX / 10; n++) lane.push(flood, 10);
   }
   const beganAtMs = performance.now();
-  await until('as many as may', () => begun >= CALLS_AT_WORK_ALL_MAX);
-  if (performance.now() - beganAtMs < CALL_COUNTS_MS) assert.is(begun, CALLS_AT_WORK_ALL_MAX);
+  await until('as many as may', () => begun >= CALLS_RUNNING_TOTAL_MAX);
+  if (performance.now() - beganAtMs < CALL_SLOT_MS_MAX) assert.is(begun, CALLS_RUNNING_TOTAL_MAX);
   let isServed = false;
   calls.lane(always).push((done) => {
     isServed = true;
@@ -123,7 +123,7 @@ test('calls of all lanes under way are bounded; what lasts long does not count, 
   for (let turn = 0; turn < TURNS && !isServed; turn++) await new Promise((resolve) => setImmediate(resolve));
   assert.ok(isServed, 'one turn of all others later');
   // Nobody ends: all the same, others begin after a moment.
-  await until('the rest', () => begun === ends.length && begun >= 20 * Math.ceil(CALLS_AT_WORK_ALL_MAX / 10));
+  await until('the rest', () => begun === ends.length && begun >= 20 * Math.ceil(CALLS_RUNNING_TOTAL_MAX / 10));
 });
 
 test('a large call is not kept waiting by smaller ones that would fit', async () => {
@@ -136,11 +136,11 @@ test('a large call is not kept waiting by smaller ones that would fit', async ()
     small++;
     ends.push(done);
   };
-  for (let i = 0; i < 20; i++) many.push(job, LARGE_CALLS_AT_WORK_BYTES_MAX / 4);
+  for (let i = 0; i < 20; i++) many.push(job, LARGE_CALLS_RUNNING_BYTES_MAX / 4);
   let isBegun = false;
   one.push(() => {
     isBegun = true;
-  }, LARGE_CALLS_AT_WORK_BYTES_MAX);
+  }, LARGE_CALLS_RUNNING_BYTES_MAX);
   await until('it runs', () => {
     if (!isBegun) ends.shift()?.();
     return isBegun;
@@ -152,7 +152,7 @@ test('one that is larger than all of the room runs alone', async () => {
   const calls = new FairCalls();
   const lane = calls.lane(always);
   const ends: (() => void)[] = [];
-  for (let i = 0; i < 2; i++) lane.push((done) => ends.push(done), 2 * LARGE_CALLS_AT_WORK_BYTES_MAX);
+  for (let i = 0; i < 2; i++) lane.push((done) => ends.push(done), 2 * LARGE_CALLS_RUNNING_BYTES_MAX);
   await new Promise((resolve) => setImmediate(resolve));
   assert.is(ends.length, 1);
   ends[0]!();

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Bitfield, first } from '../../../daemon/pieces/bitfield.ts';
+import { Bitfield, firstPieceOf } from '../../../daemon/pieces/bitfield.ts';
 import { fc } from '../../harness/fast-check.ts';
 
 const test = suite('bitfield');
@@ -58,8 +58,8 @@ test('reads strictly', () => {
 
 test('full, and the first of none', () => {
   assert.ok(Bitfield.full(33).complete);
-  assert.is(first(new Bitfield(33).pieces()), null);
-  assert.is(first(Bitfield.full(33).pieces()), 0);
+  assert.is(firstPieceOf(new Bitfield(33).pieces()), null);
+  assert.is(firstPieceOf(Bitfield.full(33).pieces()), 0);
 });
 
 test.run();

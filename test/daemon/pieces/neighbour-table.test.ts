@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { GETTING_LIFETIME_MS, NeighbourTable } from '../../../daemon/pieces/neighbour-table.ts';
-import type { LinkRole } from '../../../daemon/pieces/types.ts';
+import type { ConnectionRole } from '../../../daemon/pieces/types.ts';
 import { fc } from '../../harness/fast-check.ts';
 
 const test = suite('neighbour-table');
@@ -11,7 +11,7 @@ const PIECES = 6;
 interface DumbNeighbour {
   have: Set<number>;
   getting: Set<number>;
-  roles: Set<LinkRole>;
+  roles: Set<ConnectionRole>;
   isComplete: boolean;
 }
 
@@ -49,15 +49,15 @@ test('its running counts are those of a recount, after any news', () => {
           table.addMine(piece);
           mine.add(piece);
         } else if ('role' in step) {
-          const role = step.role as LinkRole;
+          const role = step.role as ConnectionRole;
           if (step.type === 'up' && !other?.roles.has(role)) {
-            const added = table.linkUp(id, role, { userId: 'u', rttMs: 0 });
+            const added = table.onPeerConnected(id, role, { userId: 'u', rttMs: 0 });
             // Neighbour 0 came complete.
             added.cameComplete = id === 0;
             if (!other) dumb.set(id, { have: new Set(), getting: new Set(), roles: new Set(), isComplete: id === 0 });
             dumb.get(id)!.roles.add(role);
           } else if (step.type === 'down' && other?.roles.delete(role)) {
-            assert.is(table.linkDown(neighbour!, role), other.roles.size === 0);
+            assert.is(table.onPeerDisconnected(neighbour!, role), other.roles.size === 0);
             if (other.roles.size === 0) dumb.delete(id);
           }
         } else if (neighbour && other) {
@@ -88,14 +88,14 @@ test('its running counts are those of a recount, after any news', () => {
 
 test('the round trip is the shortest that is known, and never a long one', () => {
   const table = new NeighbourTable(Bitfield.full(PIECES));
-  const neighbour = table.linkUp(1, 'upload', { userId: 'u', rttMs: null });
+  const neighbour = table.onPeerConnected(1, 'upload', { userId: 'u', rttMs: null });
   assert.is(neighbour.rttMs, 0, 'not measured yet');
   table.noteRtt(1, 60_000);
   assert.is(neighbour.rttMs, 500);
   table.noteRtt(1, 50);
   table.noteRtt(1, 80);
   assert.is(neighbour.rttMs, 50);
-  table.linkUp(1, 'download', { userId: 'u', rttMs: 70 });
+  table.onPeerConnected(1, 'download', { userId: 'u', rttMs: 70 });
   assert.is(neighbour.rttMs, 50, 'a second link, which begins slowly');
   table.noteRtt(1, 30);
   assert.is(neighbour.rttMs, 0, 'next door, and busy');
@@ -106,7 +106,7 @@ test('the round trip is the shortest that is known, and never a long one', () =>
 
 test('getting is forgotten after a while, unless said again', () => {
   const table = new NeighbourTable(Bitfield.full(PIECES));
-  const neighbour = table.linkUp(1, 'upload', { userId: 'u', rttMs: 0 });
+  const neighbour = table.onPeerConnected(1, 'upload', { userId: 'u', rttMs: 0 });
   table.markGetting(neighbour, 0, 0);
   table.markGetting(neighbour, 1, 0);
   table.markGetting(neighbour, 0, 100);

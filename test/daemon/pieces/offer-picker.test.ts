@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
-import { Core } from '../../../daemon/pieces/core.ts';
+import { TransferContext } from '../../../daemon/pieces/core.ts';
 import { makeGeometry } from '../../../daemon/pieces/geometry.ts';
 import { NeighbourTable } from '../../../daemon/pieces/neighbour-table.ts';
 import { type Candidate, pickEndgameOffer, pickOffer } from '../../../daemon/pieces/offer-picker.ts';
@@ -21,9 +21,9 @@ interface Picture {
 
 function setUp({ have, peers, deficits = [], eligible }: Picture, seed: number) {
   const table = new NeighbourTable(Bitfield.fromBytes(bytesOf(have), have.length)!);
-  const core = new Core(makeGeometry(have.length * 65536, 65536), table, seededRandom(seed));
+  const core = new TransferContext(makeGeometry(have.length * 65536, 65536), table, seededRandom(seed));
   const candidates: Candidate[] = peers.map((peer, index) => {
-    const neighbour = table.linkUp(index + 1, 'upload', { userId: 'u', rttMs: 0 });
+    const neighbour = table.onPeerConnected(index + 1, 'upload', { userId: 'u', rttMs: 0 });
     neighbour.cameComplete = !/[.+]/.test(peer);
     [...peer].forEach((mark, piece) => {
       if (mark === '#') table.markHave(neighbour, piece);

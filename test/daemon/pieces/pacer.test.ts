@@ -36,7 +36,7 @@ function run({ pieceMs = () => 25, delayMs = () => 0 }: Line): { busy: number; q
       const tookMs = waitMs + RTT_MS + Math.round(delayMs(id));
       freeAtMs = sentAtMs + waitMs + pieceMs(sentAtMs);
       if (sentAtMs >= FROM_MS) queueMs = Math.max(queueMs, waitMs);
-      at(sentAtMs + tookMs, (nowMs) => pacer.noteAnswer({ id, rttMs: RTT_MS }, { tookMs, nowMs }));
+      at(sentAtMs + tookMs, (nowMs) => pacer.noteResponse({ id, rttMs: RTT_MS }, { tookMs, nowMs }));
       at(sentAtMs + tookMs + pieceMs(sentAtMs), (nowMs) => {
         underWay--;
         pacer.noteArrival({ sentAtMs, nowMs });

@@ -10,8 +10,8 @@ import { BLOCK_SIZE } from '../../../codec/limits.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import type { BlockRange, PieceMessage } from '../../../daemon/pieces/messages.ts';
 import { Transfer } from '../../../daemon/pieces/transfer.ts';
-import type { LinkRole, TransferAction, TransferEvent } from '../../../daemon/pieces/types.ts';
-import type { UserFiles } from '../../../daemon/pieces/user-shares.ts';
+import type { ConnectionRole, TransferAction, TransferEvent } from '../../../daemon/pieces/types.ts';
+import type { UserFileCounts } from '../../../daemon/pieces/user-shares.ts';
 import { seededRandom } from '../../sim/swarm/clock.ts';
 
 export const BLOCKS = 4;
@@ -25,7 +25,7 @@ export interface Picture {
   readonly orphansMax?: number;
   readonly firstPieces?: number;
   /** How many files users take; by default this one. */
-  readonly userFiles?: UserFiles;
+  readonly userFiles?: UserFileCounts;
   readonly takesRuns?: boolean;
   /** Of every peer; default 0. */
   readonly rttMs?: number;
@@ -65,7 +65,7 @@ export class Scene {
     return this.news;
   }
 
-  hears(peer: number, message: PieceMessage, role: LinkRole = roleFor(message)): string[] {
+  hears(peer: number, message: PieceMessage, role: ConnectionRole = roleFor(message)): string[] {
     return this.on({ type: 'message', neighbour: peer, role, message });
   }
 
@@ -104,7 +104,7 @@ export class Scene {
  */
 export function picture(spec: Picture): Scene & { opening: string[] } {
   const scene = new Scene(spec);
-  const link = (type: 'link-up' | 'link-down', neighbour: number, role: LinkRole): string[] => {
+  const link = (type: 'link-up' | 'link-down', neighbour: number, role: ConnectionRole): string[] => {
     const userId = spec.users?.[neighbour - 1] ?? `user${neighbour}`;
     return scene.on({ type, neighbour, role, userId, rttMs: spec.rttMs ?? 0, takesRuns: spec.takesRuns ?? false });
   };
@@ -148,7 +148,7 @@ export const withdraw = (piece: number): PieceMessage => ({ type: 'withdraw', pi
 export const alive: PieceMessage = { type: 'alive' };
 
 /** Uploaders' words come on my download link, receivers' on my upload link, news on any. */
-function roleFor({ type }: PieceMessage): LinkRole {
+function roleFor({ type }: PieceMessage): ConnectionRole {
   return ['accept', 'decline', 'got', 'cancel', 'load'].includes(type) ? 'upload' : 'download';
 }
 

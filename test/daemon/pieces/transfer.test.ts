@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
 import type { PieceMessage } from '../../../daemon/pieces/messages.ts';
 import { Transfer } from '../../../daemon/pieces/transfer.ts';
-import type { LinkRole, TransferEvent } from '../../../daemon/pieces/types.ts';
+import type { ConnectionRole, TransferEvent } from '../../../daemon/pieces/types.ts';
 import { fc } from '../../harness/fast-check.ts';
 import { seededRandom } from '../../sim/swarm/clock.ts';
 import { accept, bytesOf, decline, got, have, offer, picture } from './picture.ts';
@@ -42,7 +42,7 @@ for (const [where, rttMs, peers, batchMs] of [
 }
 
 test('whoever breaks the protocol is banned', () => {
-  const cases: [string, PieceMessage, LinkRole][] = [
+  const cases: [string, PieceMessage, ConnectionRole][] = [
     ['no such piece', have(3), 'upload'],
     ['a negative one', have(-1), 'upload'],
     ['half a piece', { type: 'want', pieces: [0.5] }, 'upload'],
@@ -119,7 +119,7 @@ const message: fc.Arbitrary<PieceMessage> = fc.oneof(
   fc.constant({ type: 'alive' as const }),
   fc.record({ type: fc.constant('load' as const), isCpuBound: fc.boolean() }),
 );
-const role = fc.constantFrom<LinkRole>('upload', 'download');
+const role = fc.constantFrom<ConnectionRole>('upload', 'download');
 const event: fc.Arbitrary<TransferEvent> = fc.oneof(
   fc.record({
     type: fc.constant('link-up' as const),

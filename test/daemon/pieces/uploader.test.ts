@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { UserFiles } from '../../../daemon/pieces/user-shares.ts';
+import { UserFileCounts } from '../../../daemon/pieces/user-shares.ts';
 import { accept, bytesOf, cancel, decline, got, have, picture, type Scene, want } from './picture.ts';
 
 const test = suite('uploader');
@@ -73,7 +73,7 @@ test('a full socket does not hold up the line', () => {
 test('a user that takes other files too does not hold up the line, and is held up by others', () => {
   const spec = { have: '##', peers: ['.+', '+.'], users: ['a', 'b'] };
   const beside = () => {
-    const userFiles = new UserFiles();
+    const userFiles = new UserFileCounts();
     userFiles.add('a', 1);
     return picture({ ...spec, userFiles });
   };

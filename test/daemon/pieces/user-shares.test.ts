@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { UserFiles, UserShares } from '../../../daemon/pieces/user-shares.ts';
+import { UserFileCounts, UserShares } from '../../../daemon/pieces/user-shares.ts';
 
 const PIECE = 65_536;
 const test = suite('user-shares');
@@ -10,7 +10,7 @@ const userOf = (connection: string) => connection[0]!;
 function serve(shares: UserShares, connections: readonly string[], pieces: number): Record<string, number> {
   const served: Record<string, number> = {};
   for (let turn = 0; turn < pieces; turn++) {
-    const fair = shares.fair(connections, userOf, PIECE);
+    const fair = shares.filterFair(connections, userOf, PIECE);
     const user = userOf(fair[turn % fair.length]!);
     shares.serve(user, PIECE);
     served[user] = (served[user] ?? 0) + 1;
@@ -20,22 +20,22 @@ function serve(shares: UserShares, connections: readonly string[], pieces: numbe
 
 test('a user with four connections gets one share', () => {
   const connections = ['a1', 'a2', 'a3', 'a4', 'b1'];
-  const shares = new UserShares(new UserFiles());
+  const shares = new UserShares(new UserFileCounts());
   for (const connection of connections) shares.join(userOf(connection));
   const { a, b } = serve(shares, connections, 1000);
   assert.ok(Math.abs(a! - b!) <= 5, `a ${a}, b ${b}`);
 });
 
 test('with one connection each there is nothing to balance', () => {
-  const shares = new UserShares(new UserFiles());
+  const shares = new UserShares(new UserFileCounts());
   shares.join('a');
   shares.join('b');
   for (let piece = 0; piece < 100; piece++) shares.serve('a', PIECE);
-  assert.equal(shares.fair(['a1', 'b1'], userOf, PIECE), ['a1', 'b1']);
+  assert.equal(shares.filterFair(['a1', 'b1'], userOf, PIECE), ['a1', 'b1']);
 });
 
 test('who comes late, or wanted nothing for a while, does not catch up on the past', () => {
-  const shares = new UserShares(new UserFiles());
+  const shares = new UserShares(new UserFileCounts());
   for (const user of ['a', 'a', 'b', 'b']) shares.join(user);
   serve(shares, ['a1', 'a2'], 500);
   shares.join('c');
@@ -44,7 +44,7 @@ test('who comes late, or wanted nothing for a while, does not catch up on the pa
 });
 
 test('who takes other files too gets a part of its share of each, and is never left out of one', () => {
-  const files = new UserFiles();
+  const files = new UserFileCounts();
   const shares = new UserShares(files);
   const others = [new UserShares(files), new UserShares(files)];
   for (const connection of ['a1', 'b1', 'b2', 'b3']) shares.join(userOf(connection));
@@ -59,7 +59,7 @@ test('who takes other files too gets a part of its share of each, and is never l
 });
 
 test('one connection and several files each: the shares are balanced', () => {
-  const files = new UserFiles();
+  const files = new UserFileCounts();
   const shares = new UserShares(files);
   const other = new UserShares(files);
   for (const user of ['a', 'b']) shares.join(user);

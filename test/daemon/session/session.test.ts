@@ -14,10 +14,10 @@ import { TrackerClient } from '../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../daemon/network/trackers/trust.ts';
 import { Session } from '../../../daemon/session/session.ts';
-import { OutboxStore } from '../../../daemon/storage/database/outbox-store.ts';
-import { SettingsStore } from '../../../daemon/storage/database/settings-store.ts';
-import { ShareStore } from '../../../daemon/storage/database/share-store.ts';
-import { openStore } from '../../../daemon/storage/database/store.ts';
+import { OutboxTable } from '../../../daemon/storage/database/outbox-store.ts';
+import { SettingsTable } from '../../../daemon/storage/database/settings-store.ts';
+import { ShareTable } from '../../../daemon/storage/database/share-store.ts';
+import { openDaemonDatabase } from '../../../daemon/storage/database/store.ts';
 import { Shares } from '../../../daemon/transfers/shares/registry.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { until } from '../../harness/until.ts';
@@ -30,7 +30,7 @@ const log = pino({ level: 'silent' });
 const identity = await makeDaemonIdentity(Date.now());
 const ADDRESS = { host: '127.0.0.1', port: 18_000 };
 const OWN_PORT = { isOpen: null, refresh: () => {} };
-const LOCAL_ADDRESSES = { main: ADDRESS, others: [], seenFrom: () => {} };
+const LOCAL_ADDRESSES = { main: ADDRESS, others: [], setObservedAddress: () => {} };
 const QUIET: News = {
   index: 1,
   reset: true,
@@ -123,11 +123,11 @@ function temporary(): string {
 }
 
 function daemon(directory: string, addresses: Address[]) {
-  const db = openStore(join(directory, 'store.sqlite'));
-  const settings = new SettingsStore(db);
+  const db = openDaemonDatabase(join(directory, 'store.sqlite'));
+  const settings = new SettingsTable(db);
   const client = new TrackerClient({ identity, trust: new ClusterTrust(settings, [], false), settings, addresses });
-  const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
-  const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped: () => {} });
+  const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
+  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
   const heard: string[] = [];
   const dataPlane = {
     onGap: () => heard.push('gap'),
@@ -137,7 +137,7 @@ function daemon(directory: string, addresses: Address[]) {
     onShareStopped: () => {},
     onFileRemoved: ({ fileName }: { fileName: string }) => heard.push(`removed ${fileName}`),
     onGroupLeft: (group: string) => heard.push(`left ${group}`),
-    onCalled: () => {},
+    onReversalRequest: () => {},
     partials: () => [],
   };
   const session = new Session({

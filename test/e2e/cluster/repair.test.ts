@@ -5,7 +5,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, MARK_FILE } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/store.ts';
 import { codeOf, run, type TestClient, type TestCluster, type TestTracker } from '../../cluster/harness.ts';
 import {
   again,
@@ -101,7 +101,7 @@ clusterTest(
 
     await stop([tracker]);
     cpSync(tracker.dataDir, kept, { recursive: true });
-    rmSync(join(tracker.dataDir, MARK_FILE));
+    rmSync(join(tracker.dataDir, WATERMARK_FILE));
     writeFileSync(join(tracker.dataDir, DATABASE_FILE), older);
     safety.is(await cluster.spawn(1).exit, 8);
     assert.match(tracker.stderr, /the log ends at \d+, but the state has applied \d+/);

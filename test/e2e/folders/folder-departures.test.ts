@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, rmSync, statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
-import type { Freed } from '../../../codec/control/space-api.ts';
+import type { FreeResult } from '../../../codec/control/space-api.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
 import { sha1Of } from '../../harness/files.ts';
 import {
@@ -22,7 +22,7 @@ import { until } from '../../harness/until.ts';
 
 const SHOOT = { 'shoot/a.raw': 'raw', 'shoot/b.jpg': 'jpeg', 'shoot/sub/c.raw': 'more' };
 
-const free = (folder: Folder, path: string) => folder.ok<Freed>('free', path, '--timeout', '60');
+const free = (folder: Folder, path: string) => folder.ok<FreeResult>('free', path, '--timeout', '60');
 const onlyCopy = ({ group }: Folder, path: string) => [{ group_id: group, path, version: 1 }];
 
 /** The first folder's member uploads the content's one directory as an item, from outside the folder. */

@@ -1,7 +1,7 @@
 // A group that is larger than the disk, through the real programs: pin, free, sizes, copies, and a first sync that does not fit.
 import { closeSync, existsSync, openSync, symlinkSync } from 'node:fs';
 import * as assert from 'uvu/assert';
-import type { Freed, SizeRow } from '../../../codec/control/space-api.ts';
+import type { FreeResult, SizeRow } from '../../../codec/control/space-api.ts';
 import { mt, RunningMt } from '../../cli/run-mt.ts';
 import { Folder, runSideBySide, settle } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
@@ -10,7 +10,7 @@ import { safety } from '../../harness/safety.ts';
 const MIB = 2 ** 20;
 const CONTENT = { 'Data/x': 'xx', 'Data/y #1 é': 'yyy', 'Data/sub/z': 'zzzz', 'docs/a': 'a' };
 
-const free = (folder: Folder, ...words: string[]) => folder.ok<Freed>('free', ...words);
+const free = (folder: Folder, ...words: string[]) => folder.ok<FreeResult>('free', ...words);
 const ls = async (folder: Folder, path: string) =>
   (await folder.ok<{ entries: SizeRow[] }>('ls', path)).entries.map(
     ({ path, kind, size, files, here, copies }) => `${path} ${kind} ${size} ${files} ${here} ${copies}`,
@@ -18,7 +18,7 @@ const ls = async (folder: Folder, path: string) =>
 const text = async (folder: Folder, command: string, ...words: string[]) =>
   (await folder.member.mt(command, folder.group, ...words, '--timeout', '60')).stdout;
 
-function assertKept({ kept }: Freed, wanted: Record<string, RegExp>): void {
+function assertKept({ kept }: FreeResult, wanted: Record<string, RegExp>): void {
   assert.equal(kept.map(({ path }) => path).sort(), Object.keys(wanted).sort(), JSON.stringify(kept));
   for (const { path, reason } of kept) assert.match(reason, wanted[path]!);
 }

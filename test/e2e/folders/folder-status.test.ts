@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
-import { KEPT_FACTOR } from '../../../cluster/state/base/limits.ts';
+import { KEEPER_QUOTA_FACTOR } from '../../../cluster/state/base/limits.ts';
 import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { makeFile } from '../../harness/files.ts';
 import { expectEverywhere, type Folder, Scene, settle } from '../../harness/folders.ts';
@@ -91,8 +91,8 @@ testInScene('a refused edit, a missing folder, a stopped tracker and a limit', n
   await a.untilHas('plan', 'offline');
 
   await setLimit(world, '--files-per-user', '1');
-  // A member with a folder may have KEPT_FACTOR times the limit.
-  const many = Object.fromEntries(Array.from({ length: KEPT_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
+  // A member with a folder may have KEEPER_QUOTA_FACTOR times the limit.
+  const many = Object.fromEntries(Array.from({ length: KEEPER_QUOTA_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
   a.write(many);
   assert.ok((await reports(scene, a, 'attention')).length > 0);
   await setLimit(world, '--files-per-user', '100');

@@ -3,7 +3,7 @@ import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
-import type { Finding } from '../../../codec/control/preview-api.ts';
+import type { ComparisonFinding } from '../../../codec/control/preview-api.ts';
 import { findBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { RunningMt } from '../../cli/run-mt.ts';
@@ -17,8 +17,8 @@ const KEY_BACKUP = `${'SQLite format 3\0'.padEnd(68)}MTKY`.padEnd(4_096);
 const offersOf = (author: string) =>
   Object.fromEntries([1, 2, 3, 4].map((at) => [`Offers/${at}.txt`, `${author} ${at}`]));
 
-async function dryRun(folder: Folder): Promise<{ counts: object; examples: Finding[] }> {
-  const { examples, ...counts } = await folder.ok<{ examples: Finding[] }>('sync', folder.root, '--dry-run');
+async function dryRun(folder: Folder): Promise<{ counts: object; examples: ComparisonFinding[] }> {
+  const { examples, ...counts } = await folder.ok<{ examples: ComparisonFinding[] }>('sync', folder.root, '--dry-run');
   return { counts, examples };
 }
 

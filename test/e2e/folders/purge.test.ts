@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { Purged } from '../../../codec/control/purge-api.ts';
+import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 import {
   ARCHIVE,
   expectEverywhere,
@@ -40,9 +40,9 @@ async function untilClean(folder: Folder): Promise<void> {
   );
 }
 
-async function removeAndPurge(owner: Folder, path: string): Promise<Purged> {
+async function removeAndPurge(owner: Folder, path: string): Promise<PurgeResult> {
   await owner.ok('remove_file', path);
-  return owner.ok<Purged>('purge', path, '--yes');
+  return owner.ok<PurgeResult>('purge', path, '--yes');
 }
 
 async function releasedMember({ world, group }: Scene, release: string): Promise<Daemon> {
@@ -68,7 +68,7 @@ async function leak(scene: Scene, member: Daemon): Promise<[Folder, Folder]> {
 }
 
 async function requireUpgrade(owner: Folder, old: Folder): Promise<void> {
-  const { older } = await owner.ok<Purged>('purge', 'keys', '--yes');
+  const { older } = await owner.ok<PurgeResult>('purge', 'keys', '--yes');
   safety.equal([older.map(({ user_id }) => user_id), tracesOf(old).length], [[old.member.name], 1]);
   assert.match((await old.member.mt('history', old.group)).stdout, 'ann purged keys');
   await old.member.program.stop();
@@ -95,7 +95,7 @@ runSideBySide('purge', [
       assert.match((await a.member.fails('USAGE', 'purge', a.group, 'keys')).message, '1 file with 2 versions');
       await a.untilSees(b, 'paused');
 
-      const { files, versions, waiting, older } = await a.ok<Purged>('purge', 'keys', '--yes');
+      const { files, versions, waiting, older } = await a.ok<PurgeResult>('purge', 'keys', '--yes');
       safety.equal([files, versions, waiting.map(({ user_id }) => user_id), older], [1, 2, [b.member.name], []]);
       await untilClean(reader);
       await b.ok('sync', '--resume');

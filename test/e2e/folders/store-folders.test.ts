@@ -23,7 +23,7 @@ const MIB = 2 ** 20;
 /** For the methods that only the supervisor of `mt server` calls. */
 function ask<M extends keyof ControlApi>({ socket }: Daemon, method: M, params: Params<ControlApi, M>) {
   const client = new DaemonClient(socket, 60_000);
-  return client.ask(method, params, { signal: new AbortController().signal }).finally(() => client.close());
+  return client.rpc(method, params, { signal: new AbortController().signal }).finally(() => client.close());
 }
 
 async function untilLeftovers(store: Daemon, ...paths: string[]): Promise<void> {

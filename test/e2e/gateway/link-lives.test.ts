@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { MadeLink } from '../../../codec/control/link-control.ts';
+import type { CreatedLink } from '../../../codec/control/link-control.ts';
 import type { LinkRow } from '../../../codec/tracker/link-api.ts';
 import { sha1Of } from '../../harness/files.ts';
 import { type Content, Folder, manyFiles, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
@@ -69,7 +69,7 @@ runSideBySide('the life of a link', [
       ]);
       const large = a.file('d/large.bin', 3 * MIB);
       await a.ok('wait');
-      const made = await a.ok<MadeLink>('link', 'd');
+      const made = await a.ok<CreatedLink>('link', 'd');
       safety.equal([made.files, made.size, made.unkept], [3, 3 * MIB + 9, []]);
       a.write({ 'd/a.txt': 'second' });
       a.file('d/large.bin', 3 * MIB, 'edited');
@@ -108,7 +108,7 @@ runSideBySide('the life of a link', [
       );
       await a.ok('sync', '--pause');
       a.write({ 'd/a': 'third' });
-      safety.equal((await a.ok<MadeLink>('link', 'd')).unpublished, ['d/a']);
+      safety.equal((await a.ok<CreatedLink>('link', 'd')).unpublished, ['d/a']);
     },
   },
   {
@@ -130,7 +130,7 @@ runSideBySide('the life of a link', [
       const [visitor, { ann: a }] = await Promise.all([visitorOf(scene), scene.lab(['ann'])]);
       a.write({ 'one.txt': 'single' });
       await a.upload(a.path('one.txt'));
-      const made = await a.ok<MadeLink>('link', 'one.txt');
+      const made = await a.ok<CreatedLink>('link', 'one.txt');
       safety.equal(made.unkept, ['one.txt']);
       a.write({ 'one.txt': 'edited' });
       const isGone = async () => (await visitor.status(new URL(made.download_url).pathname)) === 410;
@@ -260,7 +260,7 @@ runSideBySide('the life of a link', [
       const [visitor, a] = await Promise.all([visitorOf(scene), alone(scene, content)]);
       await a.ok('ignore', '*.pem');
       await a.ok('wait');
-      const made = await a.ok<MadeLink>('link', 'site/');
+      const made = await a.ok<CreatedLink>('link', 'site/');
       safety.equal([made.files, made.hidden, made.reach], [3, ['site/.env', 'site/keys.pem'], 'private']);
 
       const words = ['link', 'report.pdf', '--days', '3', '--password-stdin', '--timeout', '60'];

@@ -10,9 +10,9 @@ import * as assert from 'uvu/assert';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
 import { THUMBNAIL_SIDE } from '../../../codec/http/pictures.ts';
 import { isRunning } from '../../../codec/system/process/processes.ts';
-import { AT_ONCE } from '../../../daemon/gateway/http/limits.ts';
+import { CONCURRENCY } from '../../../daemon/gateway/http/limits.ts';
 import { convertHeic } from '../../../daemon/transfers/reader/heic.ts';
-import { Decoder } from '../../../daemon/transfers/reader/thumbnail-decoder.ts';
+import { ThumbnailDecoder } from '../../../daemon/transfers/reader/thumbnail-decoder.ts';
 import { findBrowser, openBrowser } from '../../cli/page/browser.ts';
 import { isAccessible, visit } from '../../cli/page/visit.ts';
 import { failsWith } from '../../harness/fails-with.ts';
@@ -81,8 +81,8 @@ function check(name: string, body: () => Promise<void>, reason: string | null = 
   if (new RegExp(process.env.CASE ?? '').test(name)) testOrSkip(test, name, reason, body);
 }
 
-async function withDecoder(times: typeof PATIENT, body: (decoder: Decoder) => Promise<void>): Promise<void> {
-  const decoder = new Decoder(log, times);
+async function withDecoder(times: typeof PATIENT, body: (decoder: ThumbnailDecoder) => Promise<void>): Promise<void> {
+  const decoder = new ThumbnailDecoder(log, times);
   await body(decoder).finally(() => decoder.close());
 }
 
@@ -96,7 +96,7 @@ const thumbnailsIn = (dataDir: string) =>
 async function askDaemon({ socket }: Daemon, path: string): Promise<string | null> {
   const daemon = new DaemonClient(socket, 60_000);
   const { signal } = new AbortController();
-  return (await daemon.ask('read_thumbnail', { group_id: 'lab', path }, { signal }).finally(() => daemon.close()))
+  return (await daemon.rpc('read_thumbnail', { group_id: 'lab', path }, { signal }).finally(() => daemon.close()))
     .image;
 }
 
@@ -214,7 +214,7 @@ check('a link has thumbnails while it lasts, and a stranger cannot queue without
   assert.equal([await typeOf(bomb!), await typeOf(first!)], ['image/svg+xml', 'image/webp']);
   assert.is(await typeOf(cut!), 'image/svg+xml');
   assert.is(decoderOf(gateway.program.pid), decoder, 'none was decoded again');
-  const flood = Array.from({ length: AT_ONCE.linkThumbnails.each + 1 }, () => visitor.status(second!));
+  const flood = Array.from({ length: CONCURRENCY.linkThumbnails.each + 1 }, () => visitor.status(second!));
   assert.is(await Promise.race(flood), 429);
   assert.ok((await member.list('lab')).result, 'the gateway answers');
   process.kill(decoder, 'SIGKILL');

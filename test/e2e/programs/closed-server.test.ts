@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { MadeLink } from '../../../codec/control/link-control.ts';
+import type { CreatedLink } from '../../../codec/control/link-control.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import { shellBlocks } from '../../containers/guide.ts';
 import { atTerminal, newAccount } from '../../harness/at-terminal.ts';
@@ -34,12 +34,12 @@ async function send(url: string, init: RequestInit = {}): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-function put({ download_url }: MadeLink, sizeMib: number): Promise<string> {
+function put({ download_url }: CreatedLink, sizeMib: number): Promise<string> {
   return send(`${download_url}/file`, { method: 'PUT', body: randomBytes(sizeMib * MIB) });
 }
 
 /** Announces an upload with tus, which reserves its room. */
-function reserve({ download_url }: MadeLink, sizeMib: number): Promise<string> {
+function reserve({ download_url }: CreatedLink, sizeMib: number): Promise<string> {
   const headers = { 'tus-resumable': '1.0.0', 'upload-length': `${sizeMib * MIB}`, 'upload-metadata': 'filename YQ==' };
   return send(download_url, { method: 'POST', headers });
 }
@@ -77,15 +77,15 @@ test(
     await bob.ok('sync', 'lab', 'Team');
     await bob.ok('wait', 'lab', '--everyone');
     assert.match(await bob.text('link', 'lab', '/'), /Until the server or a keeper has .* online: big\/film\./);
-    const link = await server.ok<MadeLink>('link', 'lab', 'plan.txt');
+    const link = await server.ok<CreatedLink>('link', 'lab', 'plan.txt');
     assert.is(link.unhosted, undefined);
 
     // A group that nobody syncs gets a quarter of the spool.
     await server.ok('create_group', 'dump', '--team');
-    const dump = await server.ok<MadeLink>('link', 'dump', '/', '--upload');
+    const dump = await server.ok<CreatedLink>('link', 'dump', '/', '--upload');
     assert.match(await put(dump, 1.5), /^20/);
     assert.match(await reserve(dump, 1), /^507 .*no computer syncs or keeps/);
-    assert.match(await put(await server.ok<MadeLink>('link', 'lab', '/', '--upload'), 6), /^20/);
+    assert.match(await put(await server.ok<CreatedLink>('link', 'lab', '/', '--upload'), 6), /^20/);
 
     assert.match(await server.text('remove_member', 'lab', 'cat'), /last group of cat.*mt trackerd users remove cat/);
 
@@ -147,7 +147,7 @@ testOrSkip(
 
       const warning = await until('the status warns', () => warningOf(server, 'FOLDER_FULL'), { everyMs: 500 });
       assert.match(warning, `mt keep lab ${server.path('Team')} --room`);
-      const inbox = await bob.ok<MadeLink>('link', 'lab', '/', '--upload');
+      const inbox = await bob.ok<CreatedLink>('link', 'lab', '/', '--upload');
       assert.match(await put(inbox, 10), /^20/);
       assert.match(await reserve(inbox, 30), /^507 The server's disk has no room/);
       await server.ok('keep', 'lab', 'Team', '--room', '4M');

@@ -15,7 +15,7 @@ import {
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../../cli/doctor/checks.ts';
-import type { Restored } from '../../../cli/server/offsite/restore.ts';
+import type { OffsiteRestoreResult } from '../../../cli/server/offsite/restore.ts';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { whyNo } from '../../harness/gateway.ts';
@@ -180,7 +180,7 @@ async function damage(site: Site): Promise<void> {
   writeFileSync(pack!, Buffer.from(bytes).fill(0, 150_000, 150_010));
   await server.fails('INTEGRITY', 'offsite', 'check', '--all');
   safety.is((await answerOf(server, 9, 'offsite')).state, 'failed');
-  const { missing } = await answerOf<Restored>(
+  const { missing } = await answerOf<OffsiteRestoreResult>(
     server,
     9,
     'offsite',
@@ -208,7 +208,7 @@ async function replacedDisk(site: Site): Promise<void> {
   await site.start(site.path(REPOSITORY));
   safety.match((await answerOf(server, 0, 'offsite')).problem!, '3 files of lab can be found on no computer');
   const restore = ['offsite', 'restore', site.recoveryFile, '--files-only'];
-  safety.is((await answerOf<Restored>(server, 9, ...restore, 'newest')).missing, 3);
+  safety.is((await answerOf<OffsiteRestoreResult>(server, 9, ...restore, 'newest')).missing, 3);
   await server.ok('offsite', 'forget', '--before', 'now', '--yes');
   const { copies } = await server.ok<{ copies: { copy_id: string }[] }>('offsite', 'list');
   await server.mt(...restore, 'earlier', '--copy', copies.at(-1)!.copy_id);

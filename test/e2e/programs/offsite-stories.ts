@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import * as assert from 'uvu/assert';
-import type { Restored } from '../../../cli/server/offsite/restore.ts';
+import type { OffsiteRestoreResult } from '../../../cli/server/offsite/restore.ts';
 import { readRecoveryFile } from '../../../cli/server/offsite/variables.ts';
 import { asPowerShell } from '../../harness/encodings.ts';
 import { type Content, contentOf, manyFiles } from '../../harness/folders.ts';
@@ -146,7 +146,7 @@ async function restoreServer(site: Site): Promise<Computer> {
   for (const name of ['back/lab', 'back/lab.unpublished']) rmSync(next.path(name), { recursive: true });
   site.before('restore*unpublished*', '"$real" "$@"; kill -9 $PPID; exit');
   assert.is.not((await next.mt(...words)).code, 0);
-  const { missing, set_aside, steps } = await next.ok<Restored>(...words);
+  const { missing, set_aside, steps } = await next.ok<OffsiteRestoreResult>(...words);
   safety.equal(contentOf(next.path('back/lab.unpublished')), {
     ...PRIVATE,
     'plan.txt': 'plan 3',

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync, statSync, writ
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Restored } from '../../../cli/server/offsite/restore.ts';
+import type { OffsiteRestoreResult } from '../../../cli/server/offsite/restore.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { shellBlocks } from '../../containers/guide.ts';
@@ -133,7 +133,7 @@ testOrSkip(
       }
 
       const next = site.computer();
-      const { steps } = await next.ok<Restored>('offsite', 'restore', site.recoveryFile, 'back');
+      const { steps } = await next.ok<OffsiteRestoreResult>('offsite', 'restore', site.recoveryFile, 'back');
       assert.not.match(steps.join('\n'), /mt (sync|keep)/);
       assert.is((await next.ok<{ store: { path: string } }>('server', 'start')).store.path, next.path('back'));
       await untilWarned(next, 'OFFSITE', /since this server was restored/);
@@ -188,7 +188,7 @@ testOrSkip(
       await server.die();
 
       const next = site.computer();
-      const { steps } = await next.ok<Restored>('offsite', 'restore', site.recoveryFile, 'back');
+      const { steps } = await next.ok<OffsiteRestoreResult>('offsite', 'restore', site.recoveryFile, 'back');
       assert.ok(steps.includes(`mt sync lab ${next.path('back/lab')}`));
       const contents = ['lab', 'lab+store', 'lab.unpublished'].map((name) => contentOf(next.path('back', name)));
       safety.equal(contents, [{ 'plan.txt': 'plan' }, { 'plan.txt': 'plan' }, { 'salaries.txt': 'private' }]);

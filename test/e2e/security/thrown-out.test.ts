@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openTicket, signTicket } from '../../../codec/auth/ticket.ts';
+import { verifyTicket, signTicket } from '../../../codec/auth/ticket.ts';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { encodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { pieceSizeFor } from '../../../daemon/pieces/geometry.ts';
@@ -79,7 +79,7 @@ class Scene {
   /** The same ticket as the cluster would have given it for a shorter time. */
   shorten({ ticket }: Guest, expires_at: number): Uint8Array {
     const key = createPrivateKey(readFileSync(join(this.world.dir, 'state', 'mini-torrent', 'cluster.key'), 'utf8'));
-    return new Uint8Array(signTicket({ ...openTicket(ticket, [createPublicKey(key)], Date.now()), expires_at }, key));
+    return new Uint8Array(signTicket({ ...verifyTicket(ticket, [createPublicKey(key)], Date.now()), expires_at }, key));
   }
 
   async staysOut({ member, ticket }: Guest): Promise<void> {

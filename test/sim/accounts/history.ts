@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { factorStatusOf } from '../../../cluster/state/access/second-factor.ts';
-import { decodeInvitation, encodeInvitation, hashSecret } from '../../../codec/auth/invitation.ts';
+import { decodeInvitation, encodeInvitation, hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { hashRecoveryCode } from '../../../codec/auth/one-time-code.ts';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import { isMtError } from '../../../codec/errors.ts';
@@ -367,7 +367,7 @@ class History {
   #generateCode() {
     const drawn = { id: hex(this.#bytes(6)), secret: this.#bytes(16) };
     const text = encodeInvitation({ ...drawn, trackers: [ADDRESS], fingerprint: fingerprintOf('cluster') });
-    return { text, hashed: { id: drawn.id, secret_hash: hashSecret(drawn) } };
+    return { text, hashed: { id: drawn.id, secret_hash: hashInvitationSecret(drawn) } };
   }
 
   #addLoginCode(

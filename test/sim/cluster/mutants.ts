@@ -163,8 +163,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a retried command is executed again',
     file: 'cluster/state/apply.ts',
-    find: 'remember(state, admission.client, command.seq, reply);',
-    replace: 'if (command.seq < 0) remember(state, admission.client, command.seq, reply);',
+    find: 'recordReply(state, admission.client, command.seq, reply);',
+    replace: 'if (command.seq < 0) recordReply(state, admission.client, command.seq, reply);',
   },
   {
     name: 'exactly-once replies left out of a loaded checkpoint',
@@ -181,8 +181,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a conversion loses the sharers of a version',
     file: 'cluster/state/old-rules/snapshot-import.ts',
-    find: 'known(this.#sets[number]))',
-    replace: 'known(this.#sets[number]).slice(1))',
+    find: 'requireRecord(this.#sets[number]))',
+    replace: 'requireRecord(this.#sets[number]).slice(1))',
   },
   {
     name: 'the number of a group depends on when its tracker converted',

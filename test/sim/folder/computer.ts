@@ -1,6 +1,6 @@
 // One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
 import Database from 'better-sqlite3';
-import { originalOf } from '../../../daemon/base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
 import { FolderDb } from '../../../daemon/folder/engine/database/folder-db.ts';
 import { Engine } from '../../../daemon/folder/engine/engine.ts';
@@ -132,12 +132,12 @@ export class Computer {
       onDestroyed: (node, whole) => sim.ledger.onDaemonDestroyed(this, node, whole),
       onDirectoryChanged: (path) => {
         sim.links.onDaemonChanged(this, path);
-        if (originalOf(path) !== null) sim.deletions.onConflictCopy(this, path);
+        if (conflictOriginalOf(path) !== null) sim.deletions.onConflictCopy(this, path);
       },
     };
     const clock: Clock = {
       wallMs: () => sim.nowMs,
-      surelyMs: () => sim.nowMs,
+      lowerBoundMs: () => sim.nowMs,
       monotonicMs: () => sim.nowMs,
       isSliceOver: () => sim.prng.chance(0.05),
       pause: process.gate,

@@ -2,7 +2,7 @@
 // trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and later deletions bind again.
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
-import { originalOf } from '../../../daemon/base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { isIntact, isLostCopy } from '../../../daemon/folder/core/entries.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { hasStamp } from '../../../daemon/folder/ports/disk.ts';
@@ -88,7 +88,7 @@ export class Deletions {
   }
 
   #hasOtherLostCopy(copy: string, hash: string): boolean {
-    const original = originalOf(copy);
+    const original = conflictOriginalOf(copy);
     const isStill = ([node, { fs }]: [Node, Computer]) => hashOf(node.text) === hash && fs.find(original!) === node;
     return original !== null && [...this.#lostCopies].some(isStill);
   }

@@ -55,7 +55,7 @@ for (const isDebounced of [true, false]) {
     await (isDebounced ? sim.drain() : sim.rest());
     computer.configure({ selection: { only: [], skip: ['d'] } });
     await sim.drain();
-    computer.command((engine) => engine.letLeave(['d']));
+    computer.command((engine) => engine.allowEviction(['d']));
     await sim.drain();
     computer.isOnline = true;
     computer.engine!.onGap();
@@ -215,7 +215,7 @@ play(
     bob.computer.fs.remove('d');
     bob.computer.configure({ selection: { only: [], skip: ['d'] } });
     await sim.drain();
-    assert.ok(bob.computer.command((engine) => engine.letLeave(['d'])));
+    assert.ok(bob.computer.command((engine) => engine.allowEviction(['d'])));
     await sim.rest();
     assert.equal(ann.content(), {});
   },
@@ -230,7 +230,7 @@ play(
     bob.computer.fs.remove('f');
     bob.computer.command((engine) => engine.refresh('f'));
     await sim.drain();
-    assert.ok(bob.computer.command((engine) => engine.letLeave(['f'])));
+    assert.ok(bob.computer.command((engine) => engine.allowEviction(['f'])));
     ann.computer.start();
     await sim.rest();
     assert.equal(ann.content(), { f: 'text' });

@@ -1,6 +1,6 @@
 // Users who keep a file private with a .gitignore, whole or flawed, and the oracle that only their own action publishes that file.
 import { isDeepStrictEqual } from 'node:util';
-import { lastName, parentOf } from '../../../codec/group-path.ts';
+import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -82,7 +82,7 @@ export class Gitignores {
 
   /** The user deletes this path on the page, which takes effect later. */
   onDeleteOnPage(computer: Computer, path: string): void {
-    const directory = lastName(path) === '.gitignore' && computer.fs.find(parentOf(path));
+    const directory = leafName(path) === '.gitignore' && computer.fs.find(parentOf(path));
     this.#secrets = this.#secrets.filter((secret) => !directory || !directoriesAbove(secret).includes(directory));
   }
 

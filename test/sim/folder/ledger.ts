@@ -3,9 +3,9 @@
 
 import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Reason } from '../../../codec/errors.ts';
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { hashBytes } from '../../../daemon/storage/disk/hash-bytes.ts';
-import type { Claim } from '../../../daemon/storage/local-content/holder.ts';
+import type { CopyClaim } from '../../../daemon/storage/local-content/holder.ts';
 import { bundleOf } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -116,7 +116,7 @@ export class Ledger {
   }
 
   /** @param confirmer undefined: the owner. */
-  onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: Claim): void {
+  onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: CopyClaim): void {
     const members = this.#sim.bundles.get(hash)?.entries.filter(([, text]) => text !== null);
     const files = members?.map(([inner, text]) => [`${path}/${inner}`, hashOf(text!)]) ?? [[path, hash]];
     const fold = (name: string) => (confirmer!.fs.ignoresCase ? name.toLowerCase() : name).normalize();
@@ -171,7 +171,7 @@ export class Ledger {
     const isProven = provenAtMs !== undefined && (isElsewhere || (this.#destroyedAtMs.get(hash) ?? 0) >= provenAtMs);
     if (isProven) return null;
     if (trackers.wasNeeded(computer, hash)) return 'a current or pinned version, without proof';
-    if (nowMs - (whole.archivedAtMs ?? nowMs) > RETIRED_MS) return null;
+    if (nowMs - (whole.archivedAtMs ?? nowMs) > VERSION_RETENTION_MS) return null;
     const isLimited = computer.hasArchiveLimit || computer.fs.capacity < Number.POSITIVE_INFINITY;
     return isLimited && (trackers.received.has(hash) || bundle) ? null : 'before its 30 days were over';
   }

@@ -12,7 +12,7 @@ const MUTANTS: readonly Mutant[] = [
     replace: "if (local!.kind === 'file') return true;",
     also: {
       file: `${FOLDER}/engine/archive/archive.ts`,
-      find: 'if (!local) this.#giveBack(file);',
+      find: 'if (!local) this.#returnToFolder(file);',
       replace: 'if (!local) archived.delete(file);',
     },
   },
@@ -117,7 +117,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a write to an archived file stays hidden',
     start: 675,
     file: `${FOLDER}/engine/archive/archive.ts`,
-    find: 'if (!local) this.#giveBack(file);',
+    find: 'if (!local) this.#returnToFolder(file);',
     replace: 'if (!local) archived.delete(file);',
   },
   {
@@ -192,7 +192,7 @@ const MUTANTS: readonly Mutant[] = [
     name: 'an ignored file loses its base',
     start: 558,
     file: `${FOLDER}/engine/round/batch.ts`,
-    find: 'row.base && (row.local || row.remote) ? unconfirmed(row.base) : null',
+    find: 'row.base && (row.local || row.remote) ? unconfirmedBase(row.base) : null',
     replace: 'null',
   },
   {
@@ -220,8 +220,8 @@ const MUTANTS: readonly Mutant[] = [
     name: 'a keeper gives nothing back',
     start: 7_000_000,
     file: `${FOLDER}/core/reconcile.ts`,
-    find: 'isLostCopy(row) ? giveBack',
-    replace: 'false ? giveBack',
+    find: 'isLostCopy(row) ? republishLost',
+    replace: 'false ? republishLost',
   },
   {
     name: 'a file that is published again replaces any version',

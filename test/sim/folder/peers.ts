@@ -15,7 +15,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
     proof: {
       nowMs: () => sim.nowMs,
       locate: (hashes) => sim.trackers.locate(computer, process, hashes),
-      async ask({ peer }, copies) {
+      async confirm({ peer }, copies) {
         await process.gate();
         const other = sim.computers.find(({ name }) => name === peer.user_id);
         // The owner has only what it has uploaded, and loses nothing.

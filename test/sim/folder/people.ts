@@ -1,7 +1,7 @@
 // What the owner does on a bad day: retiring a computer, and removing and purging a path. With their oracles.
 
-import { pastMarkOf } from '../../../cluster/state/base/past-contents.ts';
-import { mayUse } from '../../../cluster/state/lookups.ts';
+import { pastPrefixOf } from '../../../cluster/state/base/past-contents.ts';
+import { mayUseGroup } from '../../../cluster/state/lookups.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { fingerprintOf, ok } from '../../cluster/state/world.ts';
@@ -31,7 +31,7 @@ export function giveUp({ ledger }: Sim, hashes: readonly string[]): void {
 }
 
 export function hasAccess({ trackers: { world } }: Sim, { name }: Computer): boolean {
-  return mayUse(world.state, 'g', world.actor(name));
+  return mayUseGroup(world.state, 'g', world.actor(name));
 }
 
 /** @param isSuspension an operator suspends the account, which retires its computers. */
@@ -143,7 +143,7 @@ export class Purges {
     const tree = JSON.stringify(sim.trackers.tree());
     world.at = sim.tick();
     if (!world.run('owner', 'purge', { ...G, path, from: null }).reply.ok) return false;
-    for (const { hash } of world.state.purges.table.select(null, 'true')) this.#named.add(pastMarkOf(hash));
+    for (const { hash } of world.state.purges.table.select(null, 'true')) this.#named.add(pastPrefixOf(hash));
     sim.trackers.onChanged();
     const others = before.filter((version) => !isAtOrBelow(version.path, path));
     if (JSON.stringify([versionsOf(sim), sim.trackers.tree()]) !== `[${JSON.stringify(others)},${tree}]`)
@@ -164,7 +164,7 @@ export class Purges {
       }
     // A file that has left with a member is purged like a removed one, although it has no version.
     const marks = world.state.purges.table.select(null, 'true').filter((one) => isAtOrBelow(one.path, path));
-    const isNamed = (hash: string) => marks.some((one) => pastMarkOf(one.hash) === pastMarkOf(hash));
+    const isNamed = (hash: string) => marks.some((one) => pastPrefixOf(one.hash) === pastPrefixOf(hash));
     const isUsed = (hash: string) => others.some((version) => version.hash === hash);
     giveUp(
       sim,
@@ -176,7 +176,7 @@ export class Purges {
   /** After every change at the trackers. */
   onChanged(): void {
     if (this.#named.size === 0) return;
-    const used = new Set(versionsOf(this.#sim).map(({ hash }) => pastMarkOf(hash)));
+    const used = new Set(versionsOf(this.#sim).map(({ hash }) => pastPrefixOf(hash)));
     for (const mark of this.#named) if (!used.has(mark)) this.#unused.add(mark);
   }
 
@@ -202,7 +202,7 @@ export class Purges {
   }
 
   mayBeDestroyed(hash: string): boolean {
-    return this.#unused.has(pastMarkOf(hash));
+    return this.#unused.has(pastPrefixOf(hash));
   }
 
   onPublished({ name, fs }: Computer, path: string, hash: string): void {

@@ -1,6 +1,6 @@
 // What users keep to themselves while directories are renamed, rules change and the trackers go back in time, with the oracles for it.
 
-import { lastName } from '../../../codec/group-path.ts';
+import { leafName } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
@@ -94,7 +94,7 @@ export class Privacy {
   }
 
   onPublished({ name, record }: Computer, path: string, hash: string): void {
-    if (this.#texts.has(hash) && lastName(path) === PRIVATE_NAME)
+    if (this.#texts.has(hash) && leafName(path) === PRIVATE_NAME)
       this.#sim.fail(`invariant 10: ${name} published ${path}, which a local rule had named`);
     if (record.mode === 'receive' && !this.#losable.has(hash) && !this.#sim.trackers.hasFallenBackFrom(hash))
       this.#sim.fail(`invariant 2: the keeper ${name} published ${path}, which the group has not lost`);

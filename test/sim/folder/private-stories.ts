@@ -3,7 +3,7 @@
 //   node test/sim/folder/private-stories.ts --seeds 1000 [--start N]   from a random seed, or from N
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { isBelow, join, lastName, parentOf } from '../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { Prng } from '../cluster/prng.ts';
 import type { Node } from './file-system.ts';
@@ -128,13 +128,13 @@ class Story {
   }
 
   #topOf({ computer }: Desk): string {
-    return parentOf(computer.fs.entries().find(([path]) => lastName(path) === 'main')![0]);
+    return parentOf(computer.fs.entries().find(([path]) => leafName(path) === 'main')![0]);
   }
 
   /** One that matches the file or its directory, whose path this is. */
   #patternFor(path: string): string {
     const anywhere = path.replace(/[^/]+$/, '**');
-    return this.#prng.pick([NAME, NAME, `${path}/${NAME}`, `${anywhere}/${NAME}`, lastName(path), path]);
+    return this.#prng.pick([NAME, NAME, `${path}/${NAME}`, `${anywhere}/${NAME}`, leafName(path), path]);
   }
 
   #addRule(): string | false {
@@ -164,7 +164,7 @@ class Story {
     const path = join(directory, '.gitignore');
     const before = fs.find(path)?.text;
     if (covers ? !this.#path : !before) return false;
-    const line = covers ? this.#patternFor(directory ? lastName(this.#path) : this.#path) : '';
+    const line = covers ? this.#patternFor(directory ? leafName(this.#path) : this.#path) : '';
     if (covers || this.#prng.chance(0.5)) desk.write({ [path]: line });
     else fs.remove(path);
     this.#hasUsedLines = true;

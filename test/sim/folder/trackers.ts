@@ -16,11 +16,11 @@ import {
   checkPast,
   listDevices,
 } from '../../../cluster/state/queries/tree-queries.ts';
-import { allWith, forgetVersion } from '../../../cluster/state/tree/versions.ts';
+import { versionsWithContent, forgetVersion } from '../../../cluster/state/tree/versions.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
-import { isMass } from '../../../daemon/folder/core/guard.ts';
-import type { Devices, FolderTrackers, Listed } from '../../../daemon/folder/ports/trackers.ts';
+import { isMassChange } from '../../../daemon/folder/core/guard.ts';
+import type { Devices, FolderTrackers, ListedVersion } from '../../../daemon/folder/ports/trackers.ts';
 import { listedOf } from '../../../daemon/folder/service/version-listing.ts';
 import { retiredOf } from '../../cluster/state/rows.ts';
 import { closeState, ok, restoreFrom, snapshotOf, tokenOf, World } from '../../cluster/state/world.ts';
@@ -38,7 +38,7 @@ const PAGE_ROWS = 4;
 
 const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('hex') : '');
 
-function listedBy(world: World, name: string): Listed[] {
+function listedBy(world: World, name: string): ListedVersion[] {
   const rows = listContents(world.state, world.actor(name), { ...G, after: null, limit: 1_000 }).contents;
   const { pinned } = checkContents(world.state, world.actor(name), {
     ...G,
@@ -276,7 +276,7 @@ export class Trackers {
   };
 
   holdersOf(fileName: string, hash: string): Computer[] {
-    const files = allWith(this.world.state, this.world.state.groups.get('g')!, fileName, hash);
+    const files = versionsWithContent(this.world.state, this.world.state.groups.get('g')!, fileName, hash);
     const users = files.flatMap(({ sharers }) => sharers.values().map(({ daemon }) => daemon.user.id));
     return this.#sim.computers.filter(({ name }) => users.includes(name));
   }
@@ -415,7 +415,7 @@ export class Trackers {
     const { guardWeight } = sim.scenario;
     // The folder judges by the tree that it has read, and another computer may have deleted files since.
     const count = Math.max(this.#fileCount(before), this.#fileCount(this.trees.get(seenRevision) ?? []));
-    if (computer.record.mode === 'two-way' && isMass(overwrites.length * guardWeight, count * guardWeight))
+    if (computer.record.mode === 'two-way' && isMassChange(overwrites.length * guardWeight, count * guardWeight))
       sim.fail(`the guard let ${name} overwrite ${overwrites.length} of ${count} files in one commit`);
   }
 

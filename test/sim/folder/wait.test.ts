@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
-import { Freeing } from '../../../daemon/folder/selective-sync/free.ts';
+import { FreeOperation } from '../../../daemon/folder/selective-sync/free.ts';
 import { waitForFolders } from '../../../daemon/folder/service/wait.ts';
 import { Desk, scripted } from './script.ts';
 
@@ -63,9 +63,9 @@ test(
     let nowMs = 0;
     mock.method(performance, 'now', () => (nowMs += 60_000));
     const waiting = { signal: new AbortController().signal, timeoutMs: Infinity, trackerError: () => null };
-    const freeing = new Freeing(bob.computer.engine!, ['data'], waiting);
+    const freeing = new FreeOperation(bob.computer.engine!, ['data'], waiting);
     bob.computer.configure({ selection: { only: [], skip: ['data'] } });
-    const atAnswer = bob.computer.engine!.letLeave(['data']).then(async () => {
+    const atAnswer = bob.computer.engine!.allowEviction(['data']).then(async () => {
       await freeing.untilDecided();
       return bob.content();
     });

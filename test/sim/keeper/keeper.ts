@@ -1,7 +1,7 @@
 // A keeper of the simulation: the real plan on a listing that is a moment old, a disk that is a number, and transfers that take a while.
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../daemon/folder/core/keeper-plan.ts';
-import { costOf, peakOf } from '../../../daemon/folder/core/room.ts';
+import { diskUsageOf, peakDiskUsageOf } from '../../../daemon/folder/core/room.ts';
 import type { World } from '../../cluster/state/world.ts';
 
 export const GROUP = 'lab';
@@ -30,11 +30,11 @@ export class SimKeeper {
   }
 
   get usedBytes(): number {
-    return [...this.held.values()].reduce((sum, content) => sum + costOf(content), 0);
+    return [...this.held.values()].reduce((sum, content) => sum + diskUsageOf(content), 0);
   }
 
   get takenBytes(): number {
-    return [...this.coming.values()].reduce((sum, content) => sum + peakOf(content), this.usedBytes);
+    return [...this.coming.values()].reduce((sum, content) => sum + peakDiskUsageOf(content), this.usedBytes);
   }
 
   look(world: World) {

@@ -2,9 +2,9 @@
 // sleeps. The trackers' state and the keepers' plan are the real ones. Everything depends on the seed.
 
 import * as assert from 'uvu/assert';
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
-import { peakOf } from '../../../daemon/folder/core/room.ts';
+import { peakDiskUsageOf } from '../../../daemon/folder/core/room.ts';
 import { listedIn, retiredOf } from '../../cluster/state/rows.ts';
 import { contentOf, ok, START_MS, World } from '../../cluster/state/world.ts';
 import { Clock, seededRandom } from '../swarm/clock.ts';
@@ -151,7 +151,7 @@ export class KeepSim {
       const content = queue.shift()!;
       const room = keeper.options.roomBytes ?? Number.POSITIVE_INFINITY;
       if (keeper.held.has(keyOf(content)) || keeper.coming.has(keyOf(content))) continue;
-      if (keeper.takenBytes + peakOf(content) > room) continue;
+      if (keeper.takenBytes + peakDiskUsageOf(content) > room) continue;
       keeper.coming.set(keyOf(content), content);
       assert.ok(keeper.takenBytes <= room, 'the room is never exceeded');
       this.#later((2 * content.sizeBytes) / BYTES_PER_MS, () => this.#arrive(keeper, content, queue));
@@ -181,7 +181,7 @@ export class KeepSim {
       }
     }
     for (const { retired, retiredAt } of retiredOf(this.world.state)) {
-      assert.ok(retired > 0 && this.world.at - retiredAt < RETIRED_MS);
+      assert.ok(retired > 0 && this.world.at - retiredAt < VERSION_RETENTION_MS);
     }
   }
 }

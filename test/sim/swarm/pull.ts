@@ -8,7 +8,7 @@ import { blockCount, type Geometry, makeGeometry, pieceIndex } from '../../../da
 import type { PieceMessage } from '../../../daemon/pieces/messages.ts';
 import type {
   BlockClaim,
-  LinkRole,
+  ConnectionRole,
   NeighbourId,
   TransferAction,
   TransferEvent,
@@ -102,7 +102,7 @@ export class PullPolicy implements TransferPolicy {
         return this.send(event.neighbour, event.role, { type: 'bitfield', bytes: this.bitfieldBytes() });
       }
       case 'link-down':
-        return this.linkDown(event.neighbour, event.role);
+        return this.onPeerDisconnected(event.neighbour, event.role);
       case 'message':
         return this.onMessage(event.neighbour, event.message);
       case 'block':
@@ -159,7 +159,7 @@ export class PullPolicy implements TransferPolicy {
       this.send(id, peer.download ? 'download' : 'upload', { type: 'have', pieces: [piece] });
   }
 
-  private linkDown(id: NeighbourId, role: LinkRole): void {
+  private onPeerDisconnected(id: NeighbourId, role: ConnectionRole): void {
     const peer = this.peers.get(id);
     if (!peer) return;
     peer[role] = false;
@@ -203,7 +203,7 @@ export class PullPolicy implements TransferPolicy {
     return best[Math.floor(this.random() * best.length)] ?? null;
   }
 
-  private send(neighbour: NeighbourId, role: LinkRole, message: PieceMessage): void {
+  private send(neighbour: NeighbourId, role: ConnectionRole, message: PieceMessage): void {
     this.actions.push({ type: 'send', neighbour, role, message });
   }
 }

@@ -12,7 +12,7 @@ import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { blockCount, blockLength, type Geometry, type PieceIndex } from '../../../daemon/pieces/geometry.ts';
 import type { PieceMessage } from '../../../daemon/pieces/messages.ts';
 import type {
-  LinkRole,
+  ConnectionRole,
   TransferAction,
   TransferEvent,
   TransferPolicy,
@@ -70,7 +70,7 @@ export interface NodeHost {
   /** Connections begin slowly, as TCP does; else each is as fast as its line at once. */
   readonly isSlowAtFirst: boolean;
   /** Brings the parcel to `to`'s end of the connection on which `from` has the role `role`. It leaves at `atMs`. */
-  deliver(from: SimNode, to: number, role: LinkRole, parcel: Parcel, atMs: number): void;
+  deliver(from: SimNode, to: number, role: ConnectionRole, parcel: Parcel, atMs: number): void;
   onComplete(node: SimNode): void;
   onBan(by: SimNode, neighbour: number, reason: string): void;
   trace(node: SimNode, text: string): void;
@@ -119,20 +119,20 @@ export class SimNode {
     this.scheduleWake();
   }
 
-  linkUp(neighbour: number, role: LinkRole, userId: string, rttMs: number): void {
+  onPeerConnected(neighbour: number, role: ConnectionRole, userId: string, rttMs: number): void {
     if (role === 'upload') this.sockets.set(neighbour, openSocket(this.host.isSlowAtFirst));
     this.step({ type: 'link-up', neighbour, role, userId, rttMs, takesRuns: true });
     if (this.spec.character === 'hoarder') this.claimAll(neighbour, role);
   }
 
-  linkDown(neighbour: number, role: LinkRole): void {
+  onPeerDisconnected(neighbour: number, role: ConnectionRole): void {
     if (role === 'upload') this.sockets.delete(neighbour);
     this.step({ type: 'link-down', neighbour, role });
     this.pumpLine();
   }
 
   /** A parcel passed the downlink. */
-  receive(from: number, role: LinkRole, parcel: Parcel): void {
+  receive(from: number, role: ConnectionRole, parcel: Parcel): void {
     if (parcel.type === 'message')
       return this.step({ type: 'message', neighbour: from, role, message: parcel.message });
     this.bytesDownloaded += parcel.size;
@@ -195,7 +195,7 @@ export class SimNode {
     });
   }
 
-  private send(to: number, role: LinkRole, message: PieceMessage): void {
+  private send(to: number, role: ConnectionRole, message: PieceMessage): void {
     const { character } = this.spec;
     if (character === 'free-rider' && message.type === 'offer') return;
     this.messagesSent++;
@@ -205,7 +205,7 @@ export class SimNode {
     if (message.type !== 'have') this.host.trace(this, `→ ${to} ${JSON.stringify(message)}`);
   }
 
-  private claimAll(neighbour: number, role: LinkRole): void {
+  private claimAll(neighbour: number, role: ConnectionRole): void {
     if (!this.isUp) return;
     const pieces = Array.from({ length: this.host.geometry.pieceCount }, (_, piece) => piece);
     this.send(neighbour, role, { type: 'getting', pieces });

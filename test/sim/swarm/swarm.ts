@@ -5,7 +5,7 @@
 
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { type Geometry, makeGeometry, pieceSizeFor } from '../../../daemon/pieces/geometry.ts';
-import type { LinkRole, TransferOptions, TransferPolicy } from '../../../daemon/pieces/types.ts';
+import type { ConnectionRole, TransferOptions, TransferPolicy } from '../../../daemon/pieces/types.ts';
 import { Clock, seededRandom } from './clock.ts';
 import { type NodeHost, type NodeSpec, type Parcel, SimNode } from './sim-node.ts';
 
@@ -95,7 +95,7 @@ export class Swarm implements NodeHost {
     return this.spec.queueMs;
   }
 
-  deliver(from: SimNode, to: number, role: LinkRole, parcel: Parcel, sentAtMs: number): void {
+  deliver(from: SimNode, to: number, role: ConnectionRole, parcel: Parcel, sentAtMs: number): void {
     const isDialler = role === 'download';
     const link = isDialler ? `${from.id}>${to}` : `${to}>${from.id}`;
     const direction = `${from.id}→${to} on ${link}`;
@@ -150,8 +150,8 @@ export class Swarm implements NodeHost {
   private connect(dialler: SimNode, listener: SimNode): void {
     const rttMs = 2 * this.spec.latencyMs;
     this.links.add(`${dialler.id}>${listener.id}`);
-    dialler.linkUp(listener.id, 'download', listener.spec.userId, rttMs);
-    listener.linkUp(dialler.id, 'upload', dialler.spec.userId, rttMs);
+    dialler.onPeerConnected(listener.id, 'download', listener.spec.userId, rttMs);
+    listener.onPeerConnected(dialler.id, 'upload', dialler.spec.userId, rttMs);
   }
 
   private disconnect(a: number, b: number): void {
@@ -161,8 +161,8 @@ export class Swarm implements NodeHost {
 
   private hangUp(dialler: number, listener: number): void {
     if (!this.links.delete(`${dialler}>${listener}`)) return;
-    this.nodes[dialler]!.linkDown(listener, 'download');
-    this.nodes[listener]!.linkDown(dialler, 'upload');
+    this.nodes[dialler]!.onPeerDisconnected(listener, 'download');
+    this.nodes[listener]!.onPeerDisconnected(dialler, 'upload');
   }
 
   private die(node: SimNode): void {

@@ -3,7 +3,7 @@
 import { parser } from 'sax';
 import { isXml, OfficeRefusal, type Parts } from './office-zip.ts';
 import { resolveRelative } from './relative-path.ts';
-import { markedEncodingOf } from './text.ts';
+import { bomEncodingOf } from './text.ts';
 
 export type Attributes = Readonly<Record<string, string | undefined>>;
 
@@ -68,7 +68,7 @@ export class OfficePackage {
     const declared = /^<\?xml[^>]*encoding=["']((?:iso-8859|windows)-\d+)/i.exec(
       String.fromCharCode(...bytes.subarray(0, 99)),
     );
-    const xml = new TextDecoder(markedEncodingOf(bytes) ?? declared?.[1] ?? 'utf-8').decode(bytes).trim();
+    const xml = new TextDecoder(bomEncodingOf(bytes) ?? declared?.[1] ?? 'utf-8').decode(bytes).trim();
     if (xml.includes('<!ENTITY')) throw new OfficeRefusal('damaged');
     return xml;
   }

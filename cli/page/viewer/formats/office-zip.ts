@@ -20,7 +20,7 @@ export const REFUSALS = {
 } as const;
 
 /** The messages from the frame that shows an `OfficeFile` to the page. */
-export type FrameAnswer = 'ready' | 'shown' | 'failed' | 'escape' | keyof typeof REFUSALS;
+export type FrameMessage = 'ready' | 'shown' | 'failed' | 'escape' | keyof typeof REFUSALS;
 
 /** The error for an office file that cannot be previewed. Its message is shown to the user. */
 export class OfficeRefusal extends Error {

@@ -67,7 +67,7 @@ export function decodeText(bytes: Uint8Array, isCut: boolean, chosen?: string): 
   // C programs may write a string's final NUL, which would pass for UTF-16.
   const padded = bytes.at(-1) === 0 && /^[\t\n\r -~]+(?=\0+$)/.exec(decode('utf-8').text);
   if (padded) return { encoding: 'utf-8', text: padded[0] };
-  const marked = markedEncodingOf(bytes);
+  const marked = bomEncodingOf(bytes);
   let decoded = decode(marked ?? wideEncodingOf(bytes) ?? 'utf-8');
   // A few broken bytes do not turn a UTF-8 text into another encoding.
   const brokenCount = countOf(decoded.text, /\ufffd/g);
@@ -88,7 +88,7 @@ function guessEncoding(bytes: Uint8Array): string {
   return fitting?.[0] ?? 'windows-1252';
 }
 
-export function markedEncodingOf([first, second, third]: Uint8Array): string | null {
+export function bomEncodingOf([first, second, third]: Uint8Array): string | null {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   if (first === 0xfe && second === 0xff) return 'utf-16be';
   return first === 0xef && second === 0xbb && third === 0xbf ? 'utf-8' : null;

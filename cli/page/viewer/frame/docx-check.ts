@@ -1,6 +1,6 @@
 // Compares what was rendered with the document's text. Each text gets a numbered tag before it is rendered, so a lost "3" is noticed even
 // if the document has another.
-import { all } from './docx-xml.ts';
+import { queryAll } from './docx-xml.ts';
 
 /** A noncharacter, which Unicode reserves for such internal use. */
 const TAG = '\ufdd0';
@@ -19,7 +19,7 @@ export class TextCheck {
   readonly #texts: { readonly text: string; readonly root: Element; readonly paragraph: Element | null }[] = [];
 
   tag(root: Element): void {
-    for (const element of all(root, 't, delText')) {
+    for (const element of queryAll(root, 't, delText')) {
       const text = element.textContent;
       if (text.trim() === '') continue;
       element.textContent = TAG + this.#texts.length + TAG + text;

@@ -2,13 +2,13 @@
 import type { Omissions } from '../formats/omissions.ts';
 import { decodeSymbols, fontOf, PRIVATE_SYMBOLS } from './docx-text.ts';
 import {
-  all,
+  queryAll,
   attributeOf,
   byAttribute,
   childAt,
-  type Found,
+  type MaybeElement,
   isOn,
-  make,
+  makeElement,
   makeText,
   type Styles,
   styleChainOf,
@@ -38,7 +38,7 @@ const ROMAN = Object.entries({
 });
 
 interface List {
-  readonly levels: readonly Found[];
+  readonly levels: readonly MaybeElement[];
   /** The last number at each depth. Lists with one abstract definition continue each other, so they share it. */
   readonly counters: (number | undefined)[];
   readonly starts: readonly number[];
@@ -46,44 +46,44 @@ interface List {
   readonly restarts: Set<number>;
 }
 
-export function labelLists(root: Element, numbering: Found, styles: Styles, omissions: Omissions): void {
+export function labelLists(root: Element, numbering: MaybeElement, styles: Styles, omissions: Omissions): void {
   const lists = listsOf(numbering, styles);
-  for (const paragraph of all(root, 'p')) {
+  for (const paragraph of queryAll(root, 'p')) {
     const chain = styleChainOf(styles, valueAt(paragraph, 'pPr', 'pStyle'));
     const inherited = (name: string) =>
       [paragraph, ...chain].map((one) => valueAt(one, 'pPr', 'numPr', name)).find(Boolean);
     const list = lists.get(inherited('numId'));
-    const mark = childAt(paragraph, 'pPr', 'rPr');
-    const isHidden = isOn(childAt(mark, 'vanish')) && !childAt(mark, 'specVanish');
+    const runProperties = childAt(paragraph, 'pPr', 'rPr');
+    const isHidden = isOn(childAt(runProperties, 'vanish')) && !childAt(runProperties, 'specVanish');
     const isSectionBreak = childAt(paragraph, 'pPr', 'sectPr') && !paragraph.querySelector('r');
     if (!list || isSectionBreak) continue;
     const linked = list.levels.findIndex((level) => chain.includes(styles.get(valueAt(level, 'pStyle'))!));
     const depth = Number(inherited('ilvl') ?? Math.max(linked, 0));
     if (!list.levels[depth]) continue;
     // An item whose deletion is proposed takes no number from the others.
-    const isDeleted = childAt(mark, 'del');
+    const isDeleted = childAt(runProperties, 'del');
     const counted = isDeleted ? { ...list, counters: [...list.counters], restarts: new Set(list.restarts) } : list;
     advance(counted, depth);
     if (isHidden) continue;
-    const run = make('r', [...(mark ? [mark.cloneNode(true)] : []), makeText(labelOf(counted, depth, omissions))]);
+    const run = makeElement('r', [...(runProperties ? [runProperties.cloneNode(true)] : []), makeText(labelOf(counted, depth, omissions))]);
     childAt(run, 'rPr', 'vanish')?.remove();
-    paragraph.prepend(isDeleted ? make('del', [run]) : run);
+    paragraph.prepend(isDeleted ? makeElement('del', [run]) : run);
   }
 }
 
-function listsOf(numbering: Found, styles: Styles): Map<string | undefined, List> {
-  const definitions = byAttribute(all(numbering, 'abstractNum'), 'abstractNumId');
-  const instances = byAttribute(all(numbering, 'num'), 'numId');
+function listsOf(numbering: MaybeElement, styles: Styles): Map<string | undefined, List> {
+  const definitions = byAttribute(queryAll(numbering, 'abstractNum'), 'abstractNumId');
+  const instances = byAttribute(queryAll(numbering, 'num'), 'numId');
   const definitionOf = (id: string | undefined) => definitions.get(valueAt(instances.get(id), 'abstractNumId'));
-  const counters = new Map<Found, List['counters']>();
+  const counters = new Map<MaybeElement, List['counters']>();
   const lists = new Map<string | undefined, List>();
   for (const [id, instance] of instances) {
     const style = styles.get(valueAt(definitionOf(id), 'numStyleLink'));
     const definition = definitionOf(valueAt(style, 'pPr', 'numPr', 'numId') ?? id);
     const byDepth = (elements: Element[]) =>
       DEPTHS.map((depth) => elements.find((one) => attributeOf(one, 'ilvl') === `${depth}`));
-    const overrides = byDepth(all(instance, 'lvlOverride'));
-    const levels = byDepth(all(definition, 'lvl')).map((level, depth) => childAt(overrides[depth], 'lvl') ?? level);
+    const overrides = byDepth(queryAll(instance, 'lvlOverride'));
+    const levels = byDepth(queryAll(definition, 'lvl')).map((level, depth) => childAt(overrides[depth], 'lvl') ?? level);
     const overridden = overrides.map((override) => valueAt(override, 'startOverride'));
     if (!counters.has(definition)) counters.set(definition, []);
     lists.set(id, {

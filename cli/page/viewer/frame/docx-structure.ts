@@ -3,12 +3,12 @@ import { isTrue } from '../formats/office-package.ts';
 import type { Omissions } from '../formats/omissions.ts';
 import { numeralOf } from './docx-lists.ts';
 import {
-  all,
+  queryAll,
   attributeOf,
   byAttribute,
   childAt,
-  type Found,
-  make,
+  type MaybeElement,
+  makeElement,
   makeBorder,
   makeText,
   unwrap,
@@ -23,52 +23,52 @@ const WRAPPERS = 'sdt, sdtContent, fldSimple, customXml, smartTag, dir, bdo, hyp
 
 /** Keeps one form of each newer feature, which Word stores twice: the fallback, unless it is empty. */
 export function chooseAlternatives(root: Element): void {
-  for (const both of all(root, 'AlternateContent')) {
+  for (const both of queryAll(root, 'AlternateContent')) {
     const fallback = childAt(both, 'Fallback');
     unwrap(both, fallback?.firstElementChild ? fallback : childAt(both, 'Choice'));
   }
 }
 
 /** Numbers the notes, and moves them to the end of the body. docx-preview would count from 1 after each page break. */
-export function appendNotes(body: Element, kind: 'footnote' | 'endnote', part: Found, omissions: Omissions): void {
-  const notes = byAttribute(all(part, kind), 'id');
+export function appendNotes(body: Element, kind: 'footnote' | 'endnote', part: MaybeElement, omissions: Omissions): void {
+  const notes = byAttribute(queryAll(part, kind), 'id');
   const settings = body.querySelector(`${kind}Pr`);
   const format = valueAt(settings, 'numFmt') ?? (kind === 'footnote' ? 'decimal' : 'lowerRoman');
   let number = Number(valueAt(settings, 'numStart')) || 1;
-  const references = all(body, `${kind}Reference`);
-  if (references.length > 0) body.append(make('p', [make('pPr', [make('pBdr', [makeBorder('bottom')])])]));
+  const references = queryAll(body, `${kind}Reference`);
+  if (references.length > 0) body.append(makeElement('p', [makeElement('pPr', [makeElement('pBdr', [makeBorder('bottom')])])]));
   // In the body, a picture's id would name another picture.
-  for (const picture of all(part, 'blip, imagedata')) picture.replaceWith(make(picture.localName, [], { id: ' ' }));
+  for (const picture of queryAll(part, 'blip, imagedata')) picture.replaceWith(makeElement(picture.localName, [], { id: ' ' }));
   for (const reference of references) {
     const label = isTrue(attributeOf(reference, 'customMarkFollows')) ? '' : numeralOf(number++, format, omissions);
     const note = notes.get(attributeOf(reference, 'id'));
-    for (const mark of [reference, ...all(note, `${kind}Ref`)]) raise(mark, label);
+    for (const noteRef of [reference, ...queryAll(note, `${kind}Ref`)]) raise(noteRef, label);
     if (note) body.append(...note.children);
     else omissions.add(kind);
   }
 }
 
 /** Replaces a run's child by a superscript, which needs a run of its own. */
-function raise(mark: Element, label: string): void {
-  const run = mark.parentElement!;
-  const rest = make('r', [childAt(run, 'rPr')?.cloneNode(true) ?? '']);
-  while (mark.nextSibling) rest.append(mark.nextSibling);
-  run.after(make('r', [make('rPr', [make('vertAlign', [], { val: 'superscript' })]), makeText(label)]), rest);
-  mark.remove();
+function raise(noteRef: Element, label: string): void {
+  const run = noteRef.parentElement!;
+  const rest = makeElement('r', [childAt(run, 'rPr')?.cloneNode(true) ?? '']);
+  while (noteRef.nextSibling) rest.append(noteRef.nextSibling);
+  run.after(makeElement('r', [makeElement('rPr', [makeElement('vertAlign', [], { val: 'superscript' })]), makeText(label)]), rest);
+  noteRef.remove();
 }
 
 export function simplifyStructure(root: Element, omissions: Omissions): void {
-  for (const properties of all(root, 'sdtPr, sdtEndPr')) properties.remove();
-  for (const wrapper of all(root, WRAPPERS)) unwrap(wrapper);
+  for (const properties of queryAll(root, 'sdtPr, sdtEndPr')) properties.remove();
+  for (const wrapper of queryAll(root, WRAPPERS)) unwrap(wrapper);
   completeEquations(root);
-  for (const moved of all(root, 'moveTo, moveFrom')) {
+  for (const moved of queryAll(root, 'moveTo, moveFrom')) {
     // A drawing's outline has a `moveTo` too.
     if (moved.namespaceURI === root.namespaceURI)
-      moved.replaceWith(make(moved.localName === 'moveTo' ? 'ins' : 'del', moved.children));
+      moved.replaceWith(makeElement(moved.localName === 'moveTo' ? 'ins' : 'del', moved.children));
   }
-  for (const change of all(root, 'trPr > ins, trPr > del, cellIns, cellDel'))
+  for (const change of queryAll(root, 'trPr > ins, trPr > del, cellIns, cellDel'))
     markChanged(change.closest('tr, tc'), change);
-  for (const object of all(root, 'drawing, pict, object, contentPart, altChunk, subDoc').reverse())
+  for (const object of queryAll(root, 'drawing, pict, object, contentPart, altChunk, subDoc').reverse())
     replaceObject(object, omissions);
 }
 
@@ -76,39 +76,39 @@ export function simplifyStructure(root: Element, omissions: Omissions): void {
  * Adds the optional properties without which docx-preview fails, and the separators without which (1,2) becomes (12).
  */
 function completeEquations(root: Element): void {
-  for (const element of all(root, 'd, bar, groupChr')) {
+  for (const element of queryAll(root, 'd, bar, groupChr')) {
     const name = `${element.localName}Pr`;
-    if (!childAt(element, name)) element.prepend(make(name));
+    if (!childAt(element, name)) element.prepend(makeElement(name));
     const separator = (valueAt(element, name, 'sepChr') ?? '|').slice(0, 1);
-    for (const argument of all(element, ':scope > e').slice(1)) argument.before(make('r', [makeText(separator)]));
+    for (const argument of queryAll(element, ':scope > e').slice(1)) argument.before(makeElement('r', [makeText(separator)]));
   }
   // The library renders every fraction with a bar, which turns "5 choose 2" into five halves.
-  for (const stack of all(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
+  for (const stack of queryAll(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
     stack.replaceWith(
-      make(
+      makeElement(
         'eqArr',
-        ['num', 'den'].map((name) => make('e', childAt(stack, name)?.children)),
+        ['num', 'den'].map((name) => makeElement('e', childAt(stack, name)?.children)),
       ),
     );
 }
 
-function markChanged(container: Found, change: Element): void {
-  for (const run of all(container, 'p > r')) {
-    const wrapper = make(/ins/i.test(change.localName) ? 'ins' : 'del');
+function markChanged(container: MaybeElement, change: Element): void {
+  for (const run of queryAll(container, 'p > r')) {
+    const wrapper = makeElement(/ins/i.test(change.localName) ? 'ins' : 'del');
     run.replaceWith(wrapper);
     wrapper.append(run);
   }
 }
 
 function replaceObject(object: Element, omissions: Omissions): void {
-  const boxes = all(object, 'txbxContent');
+  const boxes = queryAll(object, 'txbxContent');
   // A text box would be clipped, or lie over other text. Its colours were chosen for its fill.
   for (const box of boxes.reverse()) {
-    for (const colour of all(box, 'color')) colour.remove();
+    for (const colour of queryAll(box, 'color')) colour.remove();
     const change = object.closest('ins, del');
     if (change) markChanged(box, change);
-    const borders = make('tcPr', [make('tcBorders', ['top', 'left', 'bottom', 'right'].map(makeBorder))]);
-    object.closest('p')?.after(make('tbl', [make('tr', [make('tc', [borders, ...box.children])])]));
+    const borders = makeElement('tcPr', [makeElement('tcBorders', ['top', 'left', 'bottom', 'right'].map(makeBorder))]);
+    object.closest('p')?.after(makeElement('tbl', [makeElement('tr', [makeElement('tc', [borders, ...box.children])])]));
   }
   const has = (selector: string): boolean => object.querySelector(selector) !== null;
   if (has('graphicData > pic, pict > shape > imagedata, pict > rect > imagedata, pict > rect[*|hr], pict > line'))
@@ -119,6 +119,6 @@ function replaceObject(object: Element, omissions: Omissions): void {
   const noun = has('chart') ? 'chart' : has('relIds') ? 'diagram' : isDrawing ? 'drawing' : 'embedded object';
   if (!lettering) omissions.add(noun);
   let placeholder = makeText(lettering || `[${noun} not shown]`);
-  if (!object.closest('r')) placeholder = make('r', [placeholder]);
-  object.replaceWith(object.closest('p') ? placeholder : make('p', [placeholder]));
+  if (!object.closest('r')) placeholder = makeElement('r', [placeholder]);
+  object.replaceWith(object.closest('p') ? placeholder : makeElement('p', [placeholder]));
 }

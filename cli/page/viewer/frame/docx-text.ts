@@ -2,12 +2,12 @@
 import { codePoint } from 'dingbat-to-unicode';
 import type { Omissions } from '../formats/omissions.ts';
 import {
-  all,
+  queryAll,
   attributeOf,
   childAt,
-  type Found,
+  type MaybeElement,
   isOn,
-  make,
+  makeElement,
   makeText,
   type Styles,
   styleChainOf,
@@ -30,29 +30,29 @@ interface Field {
 }
 
 export function spellOutText(root: Element, styles: Styles, omissions: Omissions): void {
-  for (const run of all(root, 'r')) {
+  for (const run of queryAll(root, 'r')) {
     const font = [run, ...styleChainOf(styles, valueAt(run, 'rPr', 'rStyle'))].map(fontOf).find(Boolean);
     if (!font || !codePoint(font, 0x41)) continue;
-    for (const text of all(run, ':scope > t, :scope > delText'))
+    for (const text of queryAll(run, ':scope > t, :scope > delText'))
       text.textContent = decodeSymbols(text.textContent, font);
     childAt(run, 'rPr', 'rFonts')?.remove();
   }
-  for (const symbol of all(root, 'sym')) {
+  for (const symbol of queryAll(root, 'sym')) {
     const character = String.fromCharCode(Math.max(Number.parseInt(attributeOf(symbol, 'char') ?? '', 16) || 0, 0x20));
     symbol.replaceWith(makeText(decodeSymbols(character, attributeOf(symbol, 'font'))));
   }
   omissions.add('symbol', root.textContent.match(PRIVATE_SYMBOLS)?.length ?? 0);
-  for (const hyphen of all(root, 'noBreakHyphen')) hyphen.replaceWith(makeText('\u2011'));
-  for (const tab of all(root, 'ptab')) tab.replaceWith(make('tab'));
-  for (const end of all(root, 'cr, br[*|type=column]')) end.replaceWith(make('br'));
+  for (const hyphen of queryAll(root, 'noBreakHyphen')) hyphen.replaceWith(makeText('\u2011'));
+  for (const tab of queryAll(root, 'ptab')) tab.replaceWith(makeElement('tab'));
+  for (const end of queryAll(root, 'cr, br[*|type=column]')) end.replaceWith(makeElement('br'));
   // docx-preview drops every page break but the first of a paragraph outside tables, which would join two words.
-  for (const end of all(root, 'br[*|type=page]')) end.before(makeText(' '));
-  for (const ruby of all(root, 'ruby'))
-    ruby.replaceWith(...all(ruby, 'rubyBase t'), makeText('('), ...all(ruby, 'rt t'), makeText(')'));
+  for (const end of queryAll(root, 'br[*|type=page]')) end.before(makeText(' '));
+  for (const ruby of queryAll(root, 'ruby'))
+    ruby.replaceWith(...queryAll(ruby, 'rubyBase t'), makeText('('), ...queryAll(ruby, 'rt t'), makeText(')'));
   spellOutFields(root, omissions);
 }
 
-export function fontOf(owner: Found): string | undefined {
+export function fontOf(owner: MaybeElement): string | undefined {
   const fonts = childAt(owner, 'rPr', 'rFonts');
   return attributeOf(fonts, 'ascii') ?? attributeOf(fonts, 'hAnsi');
 }
@@ -83,12 +83,12 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     if (root.localName === 'document' || !/^\s*PAGE\b/i.test(code)) return;
     for (const [at, text] of result.entries()) text.textContent = at === 0 ? '[page]' : '';
   };
-  for (const field of all(root, 'fldSimple')) {
-    maskPageNumber(attributeOf(field, 'instr') ?? '', all(field, 't'));
-    if (!field.querySelector('r')) field.append(make('r', [placeholderOf(attributeOf(field, 'instr'))]));
+  for (const field of queryAll(root, 'fldSimple')) {
+    maskPageNumber(attributeOf(field, 'instr') ?? '', queryAll(field, 't'));
+    if (!field.querySelector('r')) field.append(makeElement('r', [placeholderOf(attributeOf(field, 'instr'))]));
   }
   const open: Field[] = [];
-  for (const element of all(root, 'fldChar, instrText, t')) {
+  for (const element of queryAll(root, 'fldChar, instrText, t')) {
     const step = attributeOf(element, 'fldCharType') ?? element.localName;
     const field = open.at(-1);
     if (step === 'begin') open.push({ start: element, code: '', operands: [], result: [], hasResult: false });
@@ -103,12 +103,12 @@ function spellOutFields(root: Element, omissions: Omissions): void {
     for (const operand of field.operands) operand.remove();
     if (!field.hasResult && open.at(-1)?.hasResult !== false) field.start.before(placeholderOf(field.code));
   }
-  for (const box of all(root, 'fldChar checkBox'))
+  for (const box of queryAll(root, 'fldChar checkBox'))
     box.closest('fldChar')!.before(makeText(isOn(childAt(box, 'checked') ?? childAt(box, 'default')) ? '☒' : '☐'));
-  for (const list of all(root, 'fldChar ddList')) {
-    const chosen = all(list, 'listEntry')[Number(valueAt(list, 'result') ?? valueAt(list, 'default') ?? 0)];
+  for (const list of queryAll(root, 'fldChar ddList')) {
+    const chosen = queryAll(list, 'listEntry')[Number(valueAt(list, 'result') ?? valueAt(list, 'default') ?? 0)];
     list.closest('fldChar')!.before(makeText(valueAt(chosen) ?? ''));
   }
   // docx-preview drops every run that contains one of these.
-  for (const element of all(root, 'fldChar, instrText')) element.remove();
+  for (const element of queryAll(root, 'fldChar, instrText')) element.remove();
 }

@@ -5,15 +5,15 @@ const WORD = 'http://schemas.openxmlformats.org/wordprocessingml/2006/main';
 /** The longest chain of base styles that is followed, because styles can form a cycle. */
 const STYLE_DEPTH_MAX = 16;
 
-export type Found = Element | null | undefined;
+export type MaybeElement = Element | null | undefined;
 /** A document's styles, by id. */
 export type Styles = ReadonlyMap<string | undefined, Element>;
 
-export function all(root: Found, selector: string): Element[] {
+export function queryAll(root: MaybeElement, selector: string): Element[] {
   return [...(root?.querySelectorAll(selector) ?? [])];
 }
 
-export function childAt(parent: Found, ...path: readonly string[]): Found {
+export function childAt(parent: MaybeElement, ...path: readonly string[]): MaybeElement {
   let found = parent;
   for (const name of path) {
     found = found?.firstElementChild;
@@ -22,16 +22,16 @@ export function childAt(parent: Found, ...path: readonly string[]): Found {
   return found;
 }
 
-export function attributeOf(element: Found, name: string): string | undefined {
+export function attributeOf(element: MaybeElement, name: string): string | undefined {
   return [...(element?.attributes ?? [])].find(({ localName }) => localName === name)?.value;
 }
 
-export function valueAt(parent: Found, ...path: readonly string[]): string | undefined {
+export function valueAt(parent: MaybeElement, ...path: readonly string[]): string | undefined {
   return attributeOf(childAt(parent, ...path), 'val');
 }
 
 /** Reports whether a boolean property is on. A property without a value is on. */
-export function isOn(property: Found): boolean {
+export function isOn(property: MaybeElement): boolean {
   return !!property && isTrue(valueAt(property) ?? '1');
 }
 
@@ -51,7 +51,7 @@ export function styleChainOf(styles: Styles, id: string | undefined): Element[] 
   return chain;
 }
 
-export function make(
+export function makeElement(
   name: string,
   children: Iterable<Node | string> = [],
   attributes: Record<string, string> = {},
@@ -63,15 +63,15 @@ export function make(
 }
 
 export function makeText(text: string): Element {
-  return make('t', [text]);
+  return makeElement('t', [text]);
 }
 
 export function makeBorder(side: string): Element {
-  return make(side, [], { val: 'single', sz: '4', color: '999999' });
+  return makeElement(side, [], { val: 'single', sz: '4', color: '999999' });
 }
 
 /** Replaces an element by the children of `content`. */
-export function unwrap(element: Element, content: Found = element): void {
+export function unwrap(element: Element, content: MaybeElement = element): void {
   while (content?.firstChild) element.before(content.firstChild);
   element.remove();
 }

@@ -9,7 +9,7 @@ import { resolveEmphasis } from './docx-emphasis.ts';
 import { labelLists } from './docx-lists.ts';
 import { appendNotes, chooseAlternatives, simplifyStructure } from './docx-structure.ts';
 import { spellOutText } from './docx-text.ts';
-import { all, attributeOf, byAttribute, childAt, type Found, isOn, make } from './docx-xml.ts';
+import { queryAll, attributeOf, byAttribute, childAt, type MaybeElement, isOn, makeElement } from './docx-xml.ts';
 
 /**
  * Options for docx-preview. An "alternative chunk" is HTML embedded in the file, so it is not rendered. Page heights
@@ -39,8 +39,8 @@ export async function showDocument(parts: Parts): Promise<{ remarks: string[]; m
   const main = document.createElement('main');
   main.append(...(await renderDocument(parsed, OPTIONS)));
   // Disables hyperlinks, because the library may have rendered a part that was not normalised.
-  for (const link of all(main, 'a')) link.removeAttribute('href');
-  await Promise.all(all(main, 'img, image').map((picture) => checkPicture(picture, omissions)));
+  for (const link of queryAll(main, 'a')) link.removeAttribute('href');
+  await Promise.all(queryAll(main, 'img, image').map((picture) => checkPicture(picture, omissions)));
   document.body.append(main);
   const { missing, marginCount, hiddenCount } = check.compare(main);
   omissions.add('hidden passage', hiddenCount);
@@ -54,7 +54,7 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
   const write = (path: string, xml: string) => parts.set(path, new TextEncoder().encode(xml));
   const mainPath = file.mainPath('word/document.xml');
   const relations = file.relationsOf(mainPath);
-  const related = (type: string): Found => {
+  const related = (type: string): MaybeElement => {
     const path = pathOfType(relations, type);
     return path === undefined ? null : parse(file, path);
   };
@@ -62,9 +62,9 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
   const body = childAt(main, 'body');
   if (!body) throw new OfficeRefusal('misnamed');
   const numbering = related('numbering');
-  const styles = byAttribute(all(related('styles'), 'style'), 'styleId');
+  const styles = byAttribute(queryAll(related('styles'), 'style'), 'styleId');
   for (const kind of ['footnote', 'endnote'] as const) appendNotes(body, kind, related(`${kind}s`), omissions);
-  omissions.add('comment', all(related('comments'), 'comment').length);
+  omissions.add('comment', queryAll(related('comments'), 'comment').length);
   completeTitlePages(body);
   const printed = printedMarginIdsOf(body, related('settings'));
   let hasChanges = false;
@@ -76,7 +76,7 @@ function normalise(parts: Parts, check: TextCheck, omissions: Omissions): { hasC
     labelLists(root, numbering, styles, omissions);
     resolveEmphasis(root, styles);
     hasChanges ||= root.querySelector('ins, del') !== null;
-    omissions.add('tracked formatting change', all(root, 'rPrChange, pPrChange').length);
+    omissions.add('tracked formatting change', queryAll(root, 'rPrChange, pPrChange').length);
     write(path, new XMLSerializer().serializeToString(root));
   }
   for (const path of parts.keys())
@@ -98,10 +98,10 @@ function parse(file: OfficePackage, path: string): Element {
 function completeTitlePages(body: Element): void {
   for (const name of ['headerReference', 'footerReference']) {
     let id = 'none';
-    for (const section of all(body, 'sectPr')) {
-      const own = all(section, `:scope > ${name}`).find((reference) => attributeOf(reference, 'type') === 'first');
+    for (const section of queryAll(body, 'sectPr')) {
+      const own = queryAll(section, `:scope > ${name}`).find((reference) => attributeOf(reference, 'type') === 'first');
       if (own) id = attributeOf(own, 'id') ?? id;
-      else if (isOn(childAt(section, 'titlePg'))) section.append(make(name, [], { type: 'first', id }));
+      else if (isOn(childAt(section, 'titlePg'))) section.append(makeElement(name, [], { type: 'first', id }));
     }
   }
 }
@@ -110,8 +110,8 @@ function completeTitlePages(body: Element): void {
  * Returns the ids of the headers and footers that are printed. A file keeps those for first and even pages even while
  * they are switched off.
  */
-function printedMarginIdsOf(body: Element, settings: Found): Set<string | undefined> {
-  const printed = all(body, 'headerReference, footerReference').filter((reference) => {
+function printedMarginIdsOf(body: Element, settings: MaybeElement): Set<string | undefined> {
+  const printed = queryAll(body, 'headerReference, footerReference').filter((reference) => {
     const type = attributeOf(reference, 'type');
     if (type === 'first') return isOn(childAt(reference.parentElement, 'titlePg'));
     return type !== 'even' || isOn(childAt(settings, 'evenAndOddHeaders'));

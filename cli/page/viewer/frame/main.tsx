@@ -2,22 +2,22 @@
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';
-import { type FrameAnswer, type OfficeFile, OfficeRefusal } from '../formats/office-zip.ts';
+import { type FrameMessage, type OfficeFile, OfficeRefusal } from '../formats/office-zip.ts';
 import { Table } from '../formats/table.tsx';
 import { readWorkbook, type Sheet } from '../formats/workbook.ts';
 import { showDocument } from './docx.ts';
 
-const answer = (word: FrameAnswer) => parent.postMessage(word, '*');
+const postToPage = (message: FrameMessage) => parent.postMessage(message, '*');
 
 addEventListener('message', ({ source, data }: MessageEvent<OfficeFile>) => {
   if (source !== parent) return;
   show(data).then(
-    () => answer('shown'),
-    (error) => answer(error instanceof OfficeRefusal ? error.reason : 'failed'),
+    () => postToPage('shown'),
+    (error) => postToPage(error instanceof OfficeRefusal ? error.reason : 'failed'),
   );
 });
-addEventListener('keydown', ({ key }) => key === 'Escape' && answer('escape'));
-answer('ready');
+addEventListener('keydown', ({ key }) => key === 'Escape' && postToPage('escape'));
+postToPage('ready');
 
 async function show({ kind, parts }: OfficeFile): Promise<void> {
   const top = document.body.appendChild(document.createElement('div'));

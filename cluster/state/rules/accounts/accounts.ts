@@ -6,7 +6,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { countFailure, requireNotThrottled, resetFailures } from '../../access/attempts.ts';
 import { isSuspended } from '../../access/operator.ts';
-import { isProtected } from '../../access/second-factor.ts';
+import { isSecondFactorRequired } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { DEVICES_PER_USER_MAX, LOGIN_CODE_TTL_MS, SESSIONS_PER_USER_MAX, USERS_MAX } from '../../base/limits.ts';
@@ -40,7 +40,7 @@ export const accountRules = {
           : withCommand('Ask a member for a code (they run ', 'mt invite', '), then run: mt join <code>'),
       );
     }
-    requireRoomForUser(tx.state);
+    requireUserCapacity(tx.state);
     addUser(tx, user_id, password);
     // Trust this device: the login follows in another entry, and could have no other second factor.
     if (tx.state.policy.requiresSecondFactor) {
@@ -85,10 +85,10 @@ export const accountRules = {
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && gateway?.kind === 'browser' && (isProtected(tx.state, user) || proof.isByClusterKey)) {
+    if (payload.login_code && gateway?.kind === 'browser' && (isSecondFactorRequired(tx.state, user) || proof.isByClusterKey)) {
       addLoginCode(tx, user, payload.login_code, {
         session: '',
-        lifeMs: LOGIN_CODE_TTL_MS.renewal,
+        ttlMs: LOGIN_CODE_TTL_MS.renewal,
         isByClusterKey: proof.isByClusterKey,
       });
     }
@@ -155,7 +155,7 @@ export function addUser(tx: Transaction, userId: string, password: PasswordHash)
 }
 
 /** Throws FORBIDDEN if the cluster has USERS_MAX accounts. */
-export function requireRoomForUser({ users, version }: State): void {
+export function requireUserCapacity({ users, version }: State): void {
   if (users.size < USERS_MAX || version < 2) return;
   throw new MtError(
     'FORBIDDEN',

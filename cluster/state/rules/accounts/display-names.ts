@@ -1,10 +1,10 @@
 // Who sets a display name: people their own, the owner and admins a group's, and operators any.
 
 import { MtError } from '../../../../codec/errors.ts';
-import type { Named } from '../../../../codec/tracker/people-api.ts';
+import type { NameSubject } from '../../../../codec/tracker/people-api.ts';
 import { requireGroup, requireManager, requireNotRetired } from '../../access/guards.ts';
 import { hasOperatorAuthenticator } from '../../access/operator.ts';
-import { requireNamed } from '../../access/people.ts';
+import { requireSubjectExists } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
 import { DisplayName, isSameName } from '../../model/display-names.ts';
@@ -13,7 +13,7 @@ import type { State } from '../../model/state.ts';
 export const displayNameRules = {
   set_display_name(tx, { of, display_name }) {
     const { daemon } = tx.session();
-    requireNamed(tx.state, of);
+    requireSubjectExists(tx.state, of);
     const isOperator = hasOperatorAuthenticator(tx.state, daemon.user);
     if (of.kind === 'group') {
       const group = requireGroup(tx.state, of.id);
@@ -33,14 +33,14 @@ export const displayNameRules = {
   },
 
   assign_display_name(tx, { of, display_name }) {
-    requireNamed(tx.state, of);
+    requireSubjectExists(tx.state, of);
     setDisplayName(tx, of, display_name);
     return {};
   },
 } satisfies Partial<Rules>;
 
 /** Sets a display name, or removes it if `name` is null. @throws MtError as `requireFreeName`, before any change. */
-export function setDisplayName(tx: Transaction, of: Named, name: string | null): void {
+export function setDisplayName(tx: Transaction, of: NameSubject, name: string | null): void {
   const { displayNames } = tx.state;
   if (displayNames.get(of) === name) return;
   if (name !== null && of.kind === 'group') requireFreeName(tx.state, of.id, name);

@@ -4,9 +4,9 @@ import type { Transaction } from '../../access/transaction.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
-import { openApp } from '../../queries/app-queries.ts';
+import { resolveAppPassword } from '../../queries/app-queries.ts';
 
-export function endAppPasswords(tx: Transaction, apps: readonly AppPassword[]): void {
+export function revokeAppPasswords(tx: Transaction, apps: readonly AppPassword[]): void {
   for (const app of apps) {
     const { group, user, fingerprint } = app.terms;
     tx.state.appPasswords.remove(app);
@@ -17,10 +17,10 @@ export function endAppPasswords(tx: Transaction, apps: readonly AppPassword[]): 
 /**
  * Revokes the app passwords within directories that a folder reports as replaced, which the tree itself does not show.
  */
-export function endAppPasswordsWithin(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
+export function revokeAppPasswordsWithin(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
   const paths = new Set(replaced.flatMap(({ kind, path }) => (kind === 'directory' ? path : [])));
   if (paths.size === 0) return;
   const isWithin = (path: string): boolean => path !== '' && (paths.has(path) || isWithin(parentOf(path)));
-  const within = tx.state.appPasswords.in(group.id).filter((app) => isWithin(openApp(tx.state, app)?.root ?? ''));
-  endAppPasswords(tx, within);
+  const within = tx.state.appPasswords.in(group.id).filter((app) => isWithin(resolveAppPassword(tx.state, app)?.root ?? ''));
+  revokeAppPasswords(tx, within);
 }

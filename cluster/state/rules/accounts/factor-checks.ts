@@ -5,7 +5,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../../codec/errors.ts';
 import { isKnownDevice } from '../../access/attempts.ts';
-import { findLoginCode, isBlocked, isProtected, requireLoginCode, wrongCountOf } from '../../access/second-factor.ts';
+import { findLoginCode, isAuthenticatorBlocked, isSecondFactorRequired, requireLoginCode, wrongCountOf } from '../../access/second-factor.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { WRONG_CODES_MAX } from '../../base/limits.ts';
@@ -15,9 +15,9 @@ import type { Session, User } from '../../model/records.ts';
 import type { Authenticator } from '../../model/second-factors.ts';
 
 /** Consumes a second factor and records it in the session. A rule calls it once nothing can fail any more. */
-export type Spend = (session: Session) => void;
+export type ConsumeFactor = (session: Session) => void;
 
-const NOTHING_TO_SPEND: Spend = () => {};
+const NOTHING_TO_SPEND: ConsumeFactor = () => {};
 const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are blocked. Somebody else probably has your password. Use a recovery code, then change the password`;
 
 /**
@@ -25,11 +25,11 @@ const BLOCKED = `After ${WRONG_CODES_MAX} wrong codes, your app's codes are bloc
  * accepted.
  * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS, INVALID_INVITATION. A wrong code is counted.
  */
-export function requireSecondFactor(tx: Transaction, user: User, login: Payloads['login']): Spend {
+export function requireSecondFactor(tx: Transaction, user: User, login: Payloads['login']): ConsumeFactor {
   const { state } = tx;
   const { browser, code, login_code: shown } = login;
   // A WebDAV client sends its password with every request, so its session would turn one code into lasting access.
-  if (browser?.kind === 'webdav' && isProtected(state, user)) throw appPasswordNeeded();
+  if (browser?.kind === 'webdav' && isSecondFactorRequired(state, user)) throw appPasswordNeeded();
   if (shown) {
     const found = findLoginCode(state, shown.id, toHex(shown.secret_hash));
     const loginCode = requireLoginCode(state, found, user.id, tx.elapsed);
@@ -38,7 +38,7 @@ export function requireSecondFactor(tx: Transaction, user: User, login: Payloads
       if (loginCode.terms.isByClusterKey) state.addProof(session, { isByClusterKey: true });
     };
   }
-  if (!isProtected(state, user)) return NOTHING_TO_SPEND;
+  if (!isSecondFactorRequired(state, user)) return NOTHING_TO_SPEND;
   const app = state.factors.authenticatorOf(user);
   // The caller has proved its own key by TLS. A gateway only names a browser's.
   const isKnown = !browser && isKnownDevice(state, { userId: user.id, fingerprint: tx.actor.fingerprint! });
@@ -52,27 +52,27 @@ export function requireSecondFactor(tx: Transaction, user: User, login: Payloads
  * was accepted.
  * @throws MtError SECOND_FACTOR_NEEDED, TOO_MANY_ATTEMPTS. A wrong code is counted.
  */
-export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend {
+export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): ConsumeFactor {
   const spend = spendingOf(tx, app, code);
   if (spend !== null) return spend;
   if (code?.version !== app.version) throw codeMissing(app);
   // A correct code gets the same error, so that guessing cannot continue.
-  if (code.kind === 'app' && isBlocked(app)) throw new MtError('TOO_MANY_ATTEMPTS', BLOCKED);
+  if (code.kind === 'app' && isAuthenticatorBlocked(app)) throw new MtError('TOO_MANY_ATTEMPTS', BLOCKED);
   if (code.match !== null) throw codeSpent(code);
   countWrongCode(tx, app);
   throw app.wrongCount === WRONG_CODES_MAX ? codeMissing(app) : codeWrong(code);
 }
 
 /** Returns the function that consumes a code, or null if the code is wrong, used or blocked. */
-function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): Spend | null {
+function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): ConsumeFactor | null {
   if (code?.version !== app.version || code.match === null) return null;
   const { kind, match } = code;
-  const isFresh = kind === 'app' ? match > app.lastStep && !isBlocked(app) : Boolean(app.recoveryHashes[match]);
+  const isFresh = kind === 'app' ? match > app.lastStep && !isAuthenticatorBlocked(app) : Boolean(app.recoveryHashes[match]);
   if (!isFresh) return null;
   return (session) => {
     tx.state.addProof(session, { authenticatorVersion: app.version, codeAt: tx.elapsed });
     tx.state.records.update(app);
-    if (!isBlocked(app)) app.wrongCount = 0;
+    if (!isAuthenticatorBlocked(app)) app.wrongCount = 0;
     if (kind === 'app') app.lastStep = match;
     else {
       app.recoveryHashes = app.recoveryHashes.map((hash, position) => (position === match ? '' : hash));
@@ -93,7 +93,7 @@ function needed(reason: string | Reason, advice: string | Advice): MtError {
 }
 
 function codeMissing(app: Authenticator): MtError {
-  const message = isBlocked(app) ? BLOCKED : 'This needs the code of your authenticator app, or a recovery code';
+  const message = isAuthenticatorBlocked(app) ? BLOCKED : 'This needs the code of your authenticator app, or a recovery code';
   return needed(
     message,
     withCommand('Give it with ', '--otp CODE', '. Without either, see: mt help SECOND_FACTOR_NEEDED'),

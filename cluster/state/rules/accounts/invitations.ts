@@ -11,8 +11,8 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
-import { isRetiredFrom, manages, requireGroup, requireManager, requireNotRetired, requireTreeRules } from '../../access/guards.ts';
-import { groupFieldsOf, invitationsInto, isOver } from '../../access/open-invitations.ts';
+import { isRetiredFrom, requireGroup, requireManager, requireNotRetired, requireTreeRules, isGroupManager } from '../../access/guards.ts';
+import { groupFieldsOf, invitationsInto, isInvitationExhausted } from '../../access/open-invitations.ts';
 import { isOperatorSession } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -21,7 +21,7 @@ import { compareText } from '../../base/ordered.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
 import { Exclusion, type Group, Invitation, Member, Redemption, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { addUser, logIn, requireRoomForUser } from './accounts.ts';
+import { addUser, logIn, requireUserCapacity } from './accounts.ts';
 import { requireUnusedKey } from './browser-sessions.ts';
 import { appPasswordNeeded } from './factor-checks.ts';
 
@@ -43,7 +43,7 @@ export const invitationRules = {
       endInvitation(tx, invitation);
       return {};
     }
-    const managed = invitation?.groups.filter((group) => manages(group, daemon.user)) ?? [];
+    const managed = invitation?.groups.filter((group) => isGroupManager(group, daemon.user)) ?? [];
     if (invitation === undefined || (managed.length === 0 && invitation.maker !== daemon.user)) {
       throw new MtError(
         'INVALID_INVITATION',
@@ -53,14 +53,14 @@ export const invitationRules = {
     }
     if (managed.length > 0 && managed.every((group) => isRetiredFrom(group, daemon)))
       requireNotRetired(managed[0]!, daemon);
-    endInvitation(tx, invitation);
+    revokeInvitation(tx, invitation);
     return {};
   },
 
   accept_invitation(tx, { invitation_id, secret_hash }) {
     const { user } = tx.session().daemon;
     const invitation = requireInvitation(tx.state, invitation_id, toHex(secret_hash));
-    if (!isIn(invitation, user)) requireAdmits(tx.state, invitation, user.id);
+    if (!hasJoinedAll(invitation, user)) requireAdmits(tx.state, invitation, user.id);
     enter(tx, invitation, user);
     return groupFieldsOf(invitation);
   },
@@ -70,13 +70,13 @@ export const invitationRules = {
     const { state } = tx;
     const invitation = requireInvitation(state, invitation_id, toHex(secret_hash));
     const known = state.users.get(login.user_id);
-    if (known === undefined || !isIn(invitation, known)) requireAdmits(state, invitation, login.user_id);
+    if (known === undefined || !hasJoinedAll(invitation, known)) requireAdmits(state, invitation, login.user_id);
     if (known === undefined && password !== null) {
       const { user_id: userId, remote, browser } = login;
       requireNotThrottled(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
       if (browser) requireUnusedKey(state, known, browser.fingerprint);
       if (browser?.kind === 'webdav' && state.policy.requiresSecondFactor) throw appPasswordNeeded();
-      requireRoomForUser(state);
+      requireUserCapacity(state);
       addUser(tx, login.user_id, password);
       if (invitation.group === null) state.useInvitation(invitation);
     }
@@ -129,14 +129,14 @@ export function requireInvitation(state: State, id: string, secretHash: string):
 }
 
 /** Reports whether the user is already a member of all of the invitation's groups. */
-export function isIn({ groups }: Invitation, user: User): boolean {
+export function hasJoinedAll({ groups }: Invitation, user: User): boolean {
   return groups.every(({ members }) => members.has(user.id));
 }
 
 /** Throws INVALID_INVITATION if the invitation has expired or is used up. */
-export function requireUsable(state: State, invitation: Invitation, nowMs = 0): void {
+export function requireUsableInvitation(state: State, invitation: Invitation, nowMs = 0): void {
   const { usesLeft } = invitation;
-  if (!isOver(invitation, state.elapsed, nowMs)) return;
+  if (!isInvitationExhausted(invitation, state.elapsed, nowMs)) return;
   throw new MtError(
     'INVALID_INVITATION',
     withCause(usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up', 'ask_for_invitation'),
@@ -146,7 +146,7 @@ export function requireUsable(state: State, invitation: Invitation, nowMs = 0): 
 
 /** Throws INVALID_INVITATION if the invitation is unusable or excludes this user. */
 function requireAdmits(state: State, invitation: Invitation, userId: string): void {
-  requireUsable(state, invitation);
+  requireUsableInvitation(state, invitation);
   if (!invitation.exclusions.has(userId)) return;
   const groupIds = invitation.groups.map(({ id }) => id);
   throw new MtError(
@@ -163,9 +163,9 @@ function requireAdmits(state: State, invitation: Invitation, userId: string): vo
 }
 
 /** Stores each invitation's expiry date as its listing shows it. Runs at the upgrade to rules 6. */
-export function dateInvitations(state: State): void {
+export function backfillInvitationExpiry(state: State): void {
   for (const invitation of state.invitations.values()) {
-    if (isOver(invitation, state.elapsed)) continue;
+    if (isInvitationExhausted(invitation, state.elapsed)) continue;
     state.records.update(invitation);
     invitation.expiresAt = state.now + invitation.endsAt - state.elapsed;
   }
@@ -175,26 +175,26 @@ export function dateInvitations(state: State): void {
 export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
   if (state.version < RULES_SINCE.admins) return;
   for (const invitation of invitationsInto(state, group)) {
-    if (!isOver(invitation, state.elapsed) && !invitation.exclusions.has(id))
+    if (!isInvitationExhausted(invitation, state.elapsed) && !invitation.exclusions.has(id))
       state.addExclusion(new Exclusion(invitation, id));
   }
 }
 
 /** Revokes a user's invitations to a group that the user no longer manages. */
-export function endInvitationsInto(tx: Transaction, group: Group, maker: User): void {
+export function revokeInvitationsInto(tx: Transaction, group: Group, maker: User): void {
   for (const invitation of [...maker.invitations.values()]) {
-    if (invitation.groups.includes(group)) endInvitation(tx, invitation);
+    if (invitation.groups.includes(group)) revokeInvitation(tx, invitation);
   }
 }
 
 /** Revokes a user's invitations: all of them, or those that pass the filter. */
-export function endInvitationsOf(
+export function revokeInvitationsOf(
   tx: Transaction,
   maker: User,
   isMeant: (one: Invitation) => boolean = () => true,
 ): void {
   const invitations = [...maker.invitations.values()].filter(isMeant).sort((a, b) => compareText(a.id, b.id));
-  for (const invitation of invitations) endInvitation(tx, invitation);
+  for (const invitation of invitations) revokeInvitation(tx, invitation);
 }
 
 /** Revokes those of the invitations that the user has used, since their codes would work under a new name. */
@@ -208,7 +208,7 @@ function recordRedemption(state: State, invitation: Invitation, { id }: User): v
   if (!invitation.redemptions.has(id)) state.addRedemption(new Redemption(invitation, id));
 }
 
-export function endInvitation(tx: Transaction, invitation: Invitation): void {
+export function revokeInvitation(tx: Transaction, invitation: Invitation): void {
   const { id, maker } = invitation;
   tx.state.removeInvitation(invitation);
   tx.emit({ type: 'invitation_ended', invitation_id: id, ...groupFieldsOf(invitation), user_id: maker.id });
@@ -220,7 +220,7 @@ export function endInvitation(tx: Transaction, invitation: Invitation): void {
  */
 function enter(tx: Transaction, invitation: Invitation, user: User): void {
   recordRedemption(tx.state, invitation, user);
-  if (isIn(invitation, user)) return;
+  if (hasJoinedAll(invitation, user)) return;
   tx.state.useInvitation(invitation);
   for (const group of invitation.groups.filter(({ members }) => !members.has(user.id))) {
     const request = group.requests.get(user.id);
@@ -237,7 +237,7 @@ function enter(tx: Transaction, invitation: Invitation, user: User): void {
 function invitationToForget({ state }: Transaction, user: User): Invitation | null {
   if (user.invitations.size < INVITATIONS_PER_USER_MAX) return null;
   for (const invitation of user.invitations.values()) {
-    if (isOver(invitation, state.elapsed)) return invitation;
+    if (isInvitationExhausted(invitation, state.elapsed)) return invitation;
   }
   throw new MtError(
     'FORBIDDEN',

@@ -5,7 +5,7 @@
 import { MtError } from '../../../../codec/errors.ts';
 import type { HashedCode } from '../../../../codec/tracker/factor-rpc.ts';
 import { requireNotRetired } from '../../access/guards.ts';
-import { isUsable } from '../../access/second-factor.ts';
+import { isLoginCodeUsable } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { LOGIN_CODE_TTL_MS, LOGIN_CODES_PER_USER_MAX } from '../../base/limits.ts';
@@ -21,7 +21,7 @@ export const loginCodeRules = {
     // factor.
     for (const group of groupsOf(daemon.user)) requireNotRetired(group, daemon);
     if (tx.state.factors.code(code.id)) throw new MtError('PROTOCOL', 'This login code id is in use');
-    addLoginCode(tx, daemon.user, code, { session, lifeMs: LOGIN_CODE_TTL_MS.own, isByClusterKey: false });
+    addLoginCode(tx, daemon.user, code, { session, ttlMs: LOGIN_CODE_TTL_MS.own, isByClusterKey: false });
     return { expires_at: tx.now + LOGIN_CODE_TTL_MS.own };
   },
 } satisfies Partial<Rules>;
@@ -31,13 +31,13 @@ export function addLoginCode(
   tx: Transaction,
   user: User,
   { id, secret_hash }: HashedCode,
-  { session, lifeMs, isByClusterKey }: Pick<LoginCodeTerms, 'session' | 'isByClusterKey'> & { readonly lifeMs: number },
+  { session, ttlMs, isByClusterKey }: Pick<LoginCodeTerms, 'session' | 'isByClusterKey'> & { readonly ttlMs: number },
 ): void {
   const { state } = tx;
   if (state.factors.code(id)) return;
   const own = state.factors.codesOf(user);
   if (own.length >= LOGIN_CODES_PER_USER_MAX) {
-    state.factors.removeCode(own.find((one) => !isUsable(state, one, tx.elapsed)) ?? own[0]!);
+    state.factors.removeCode(own.find((one) => !isLoginCodeUsable(state, one, tx.elapsed)) ?? own[0]!);
   }
   const terms = {
     id,
@@ -45,14 +45,14 @@ export function addLoginCode(
     secretHash: toHex(secret_hash),
     index: tx.index,
     session,
-    endsAt: tx.elapsed + lifeMs,
-    expiresAt: tx.now + lifeMs,
+    endsAt: tx.elapsed + ttlMs,
+    expiresAt: tx.now + ttlMs,
     isByClusterKey,
   };
   state.factors.addCode(new LoginCode(terms));
   tx.emit({ type: 'login_code_made', user_id: user.id });
 }
 
-export function withdrawLoginCodes(state: State, codes: readonly LoginCode[]): void {
+export function revokeLoginCodes(state: State, codes: readonly LoginCode[]): void {
   for (const code of codes) state.factors.spendCode(code);
 }

@@ -1,7 +1,7 @@
 // Turns an account's authenticator app on and off, and revokes password-only access once a second factor is required.
 
 import { hasOperatorAuthenticator } from '../../access/operator.ts';
-import { isProtected } from '../../access/second-factor.ts';
+import { isSecondFactorRequired } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { compareText } from '../../base/ordered.ts';
@@ -12,7 +12,7 @@ import { badCredentials } from './accounts.ts';
 import { browsersOf } from './browser-sessions.ts';
 import { endSession } from './end-session.ts';
 import { requireCode } from './factor-checks.ts';
-import { withdrawLoginCodes } from './login-codes.ts';
+import { revokeLoginCodes } from './login-codes.ts';
 
 export const secondFactorRules = {
   /**
@@ -32,14 +32,14 @@ export const secondFactorRules = {
     const app = new Authenticator(user, toHex(secret), tx.index);
     app.lastStep = replaced?.secret === app.secret ? Math.max(step, replaced.lastStep) : step;
     app.recoveryHashes = recovery_hashes.map(toHex);
-    state.factors.setApp(app);
+    state.factors.setAuthenticator(app);
     state.addProof(own, { authenticatorVersion: app.version, codeAt: tx.elapsed });
     for (const browser of browsersOf(user)) {
       if (browser !== own || browser.gateway!.kind === 'webdav') endSession(tx, browser, 'revoked');
     }
     forgetLoggedOutComputers(state, user);
     const withoutSession = state.factors.codesOf(user).filter(({ terms }) => terms.session === '');
-    withdrawLoginCodes(state, withoutSession);
+    revokeLoginCodes(state, withoutSession);
     tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'on' });
     return {};
   },
@@ -60,8 +60,8 @@ export const secondFactorRules = {
  * Revokes the WebDAV sessions and logged-out devices of accounts without a second factor. Call it before the cluster
  * starts to require one. It scans all users, but runs rarely.
  */
-export function protectEverybody(tx: Transaction): void {
-  const unprotected = [...tx.state.users.values()].filter((user) => !isProtected(tx.state, user));
+export function revokePasswordOnlyAccess(tx: Transaction): void {
+  const unprotected = [...tx.state.users.values()].filter((user) => !isSecondFactorRequired(tx.state, user));
   for (const user of unprotected.sort((a, b) => compareText(a.id, b.id))) {
     for (const session of browsersOf(user)) if (session.gateway!.kind === 'webdav') endSession(tx, session, 'revoked');
     forgetLoggedOutComputers(tx.state, user);

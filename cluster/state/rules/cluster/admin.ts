@@ -4,8 +4,7 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { resetUserFailures } from '../../access/attempts.ts';
-import { findSession, manages, notAPerson, requireGroup } from '../../access/guards.ts';
-import { isOver } from '../../access/open-invitations.ts';
+import { findSession, notAPerson, requireGroup, isGroupManager } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
@@ -14,18 +13,19 @@ import { Operator } from '../../model/operators.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { groupsOf, linksOf, requireSuccessor } from '../../queries/offboarding.ts';
-import { addUser, requireRoomForUser, storedPassword } from '../accounts/accounts.ts';
+import { addUser, storedPassword, requireUserCapacity } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { endInvitation, endInvitationsOf, excludeFromInvitations, revokeRedeemed } from '../accounts/invitations.ts';
-import { addLoginCode, withdrawLoginCodes } from '../accounts/login-codes.ts';
+import { excludeFromInvitations, revokeRedeemed, revokeInvitation, revokeInvitationsOf } from '../accounts/invitations.ts';
+import { addLoginCode, revokeLoginCodes } from '../accounts/login-codes.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
 import { addMember } from '../groups/additions.ts';
-import { endMembership, handOver } from '../groups/groups.ts';
-import { closeAccount, isClosing } from '../groups/leaving.ts';
-import { resume, suspend } from './suspensions.ts';
+import { endMembership, transferOwnership } from '../groups/groups.ts';
+import { closeAccount, isAccountClosing } from '../groups/leaving.ts';
+import { isInvitationExhausted } from '../../access/open-invitations.ts';
+import { resumeAccount, suspendAccount } from './suspensions.ts';
 
-const BY_CLUSTER_KEY = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
+const BY_CLUSTER_KEY = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;
 
 export const adminRules = {
   /**
@@ -38,7 +38,7 @@ export const adminRules = {
       const advice = withCommand('To give it a new password: ', `mt trackerd users reset_password ${user_id}`);
       throw new MtError('USER_EXISTS', `The user ${user_id} already exists`, advice);
     }
-    requireRoomForUser(tx.state);
+    requireUserCapacity(tx.state);
     addUser(tx, user_id, password);
     if (is_drawn)
       tx.state.setPassword(tx.state.users.get(user_id)!, storedPassword(password, tx.index), { isGenerated: true });
@@ -73,19 +73,19 @@ export const adminRules = {
     if (on) operators.addRole(new Operator(user, factors.authenticatorOf(user)?.version ?? 0));
     else {
       operators.removeRoleOf(user);
-      endInvitationsOf(tx, user, ({ groups }) => groups.some((group) => !manages(group, user)));
+      revokeInvitationsOf(tx, user, ({ groups }) => groups.some((group) => !isGroupManager(group, user)));
     }
     tx.emit({ type: 'operator_changed', user_id, is_operator: on });
     return {};
   },
 
   suspend_user(tx, { user_id }) {
-    suspend(tx, requireUser(tx.state, user_id));
+    suspendAccount(tx, requireUser(tx.state, user_id));
     return {};
   },
 
   resume_user(tx, { user_id }) {
-    resume(tx, requireUser(tx.state, user_id));
+    resumeAccount(tx, requireUser(tx.state, user_id));
     return {};
   },
 
@@ -112,7 +112,7 @@ export const adminRules = {
 export function removeUser(tx: Transaction, user: User, successor: User | null): void {
   const { state } = tx;
   endSessions(tx, user, 'spool');
-  for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
+  for (const invitation of [...user.invitations.values()]) revokeInvitation(tx, invitation);
   revokeRedeemed(tx, user, state.invitations.values());
   if (state.version >= RULES_SINCE.redemptions)
     for (const group of groupsOf(user)) excludeFromInvitations(state, group, user);
@@ -141,7 +141,7 @@ export function removeUser(tx: Transaction, user: User, successor: User | null):
 function handOverTo(tx: Transaction, group: Group, user: User): void {
   const author = findSession(tx.state, tx.actor)?.daemon.user ?? null;
   if (!group.members.has(user.id)) addMember(tx, { group, user, role: 'member' }, { author, isTrusted: true });
-  handOver(tx, group.members.get(user.id)!);
+  transferOwnership(tx, group.members.get(user.id)!);
 }
 
 /**
@@ -182,7 +182,7 @@ export function resetSecondFactor(tx: Transaction, user: User): void {
   resetUserFailures(state, user);
   forgetLoggedOutComputers(state, user);
   state.factors.removeAuthenticatorOf(user);
-  withdrawLoginCodes(state, state.factors.codesOf(user));
+  revokeLoginCodes(state, state.factors.codesOf(user));
   tx.emit({ type: 'second_factor_changed', user_id: user.id, change: 'reset' });
 }
 
@@ -192,9 +192,9 @@ export function resetSecondFactor(tx: Transaction, user: User): void {
  */
 function endInvitationsAndLinks(tx: Transaction, user: User): ResultOf<'reset_password'> {
   const ended_invitations = [...user.invitations.values()].filter(
-    (invitation) => !isOver(invitation, tx.elapsed),
+    (invitation) => !isInvitationExhausted(invitation, tx.elapsed),
   ).length;
-  endInvitationsOf(tx, user);
+  revokeInvitationsOf(tx, user);
   const suspended_links = suspendLinksOfUser(tx, user);
   return { ...(ended_invitations > 0 && { ended_invitations }), ...(suspended_links > 0 && { suspended_links }) };
 }
@@ -209,7 +209,7 @@ function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
 export function requireUser(state: State, userId: string): User {
   const user = state.users.get(userId);
   if (user?.isStore) throw notAPerson(userId);
-  if (user !== undefined && !isClosing(state, user)) return user;
+  if (user !== undefined && !isAccountClosing(state, user)) return user;
   throw new MtError(
     'NO_SUCH_MEMBER',
     `There is no user "${userId}"`,

@@ -111,7 +111,7 @@ class Writer {
 }
 
 /** Returns the name of the computer that a command is about to retire, or ''. The command may delete its record. */
-export function nameOfRetired(state: State, { type, payload }: Command): string {
+export function retiringComputerName(state: State, { type, payload }: Command): string {
   if (type !== 'operator_forget' && type !== 'retire_computer') return '';
   return state.users.get(payload.user_id)?.daemons.get(payload.fingerprint)?.name ?? '';
 }
@@ -119,7 +119,7 @@ export function nameOfRetired(state: State, { type, payload }: Command): string 
 /**
  * Adds a command's events to the audit trail. Call it for failed commands too: a wrong password or code emits an event.
  */
-export function rememberForAudit({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
+export function recordAuditRows({ state, events, causes }: Transaction, command: Command, retiredName: string): void {
   if (state.version < RULES_SINCE.audit || (events.length === 0 && command.type !== 'expire')) return;
   const writer = new Writer(state);
   const login = loginOf(command);

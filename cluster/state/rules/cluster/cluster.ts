@@ -4,17 +4,17 @@ import { RULES_SINCE, RULES_VERSION } from '../../../../codec/versions.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { UnknownCommandError } from '../../log/commands.ts';
 import { Policy } from '../../model/policy.ts';
-import { Day } from '../../model/tree-records.ts';
 import { beginRules2 } from '../../old-rules/rules-2.ts';
 import { beginRules3 } from '../../old-rules/rules-3.ts';
 import { beginRules8 } from '../../old-rules/rules-8.ts';
 import { addDay } from '../../tree/expiry.ts';
 import { adoptEarlierLosses } from '../../tree/link-losses.ts';
-import { dateInvitations } from '../accounts/invitations.ts';
-import { protectEverybody } from '../accounts/second-factor.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
+import { DailyCheckpoint } from '../../model/tree-records.ts';
+import { backfillInvitationExpiry } from '../accounts/invitations.ts';
+import { revokePasswordOnlyAccess } from '../accounts/second-factor.ts';
 
 export const clusterRules = {
   /** Sets quotas and policy. A lower quota applies only to what is created from now on. */
@@ -24,7 +24,7 @@ export const clusterRules = {
     const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
     const { entries_total = state.policy.entriesTotal, history_per_group = state.policy.historyPerGroup } = more;
     const { requires_second_factor = state.policy.requiresSecondFactor, audit_days = state.policy.auditDays } = more;
-    if (more.requires_second_factor) protectEverybody(tx);
+    if (more.requires_second_factor) revokePasswordOnlyAccess(tx);
     if (Object.keys(more).length > 0)
       state.setPolicy(
         new Policy(
@@ -69,10 +69,10 @@ export const clusterRules = {
       if (before < 2) beginRules2(tx.state);
       if (before < 3 && version >= 3) beginRules3(tx.state, before);
       if (before < RULES_SINCE.boundedWork && version >= RULES_SINCE.boundedWork)
-        addDay(tx.state, new Day(tx.index, tx.elapsed));
+        addDay(tx.state, new DailyCheckpoint(tx.index, tx.elapsed));
       if (before < RULES_SINCE.liveLinks && version >= RULES_SINCE.liveLinks) adoptEarlierLosses(tx.state);
       if (before < RULES_SINCE.closedRegistration && version >= RULES_SINCE.closedRegistration)
-        dateInvitations(tx.state);
+        backfillInvitationExpiry(tx.state);
       if (before < 8 && version >= 8) beginRules8(tx.state);
       tx.emit({ type: 'upgraded', version });
     }

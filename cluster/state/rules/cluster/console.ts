@@ -7,7 +7,7 @@ import { requireComputer, requireGroup, requireNotRetired } from '../../access/g
 import {
   hasOperatorAuthenticator,
   isSuspended,
-  requireNoOperator,
+  requireNonOperator,
   requireOperator,
   requireRecentCode,
 } from '../../access/operator.ts';
@@ -17,23 +17,23 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Session, User } from '../../model/records.ts';
 import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
-import { storedOf } from '../../queries/store-queries.ts';
+import { storeStatusOf } from '../../queries/store-queries.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
-import { endAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
-import { addInvitation, endInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
+import { addInvitation, revokeInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
 import { endLink, suspendLink } from '../gateway/links.ts';
-import { addMember, requireOutside } from '../groups/additions.ts';
-import { endsOnlyAppPassword, retireOwn } from '../groups/computers.ts';
-import { handOver, removeMember } from '../groups/groups.ts';
+import { addMember, requireNonMember } from '../groups/additions.ts';
+import { tryRetireAsAppPassword, retireFromAccount } from '../groups/computers.ts';
+import { transferOwnership, removeMember } from '../groups/groups.ts';
 import { giveRole } from '../groups/roles.ts';
 import { storeRules } from '../groups/store.ts';
 import { removeUser, resetPassword, resetSecondFactor } from './admin.ts';
-import { resume, suspend } from './suspensions.ts';
+import { resumeAccount, suspendAccount } from './suspensions.ts';
 
-const BY_OPERATOR = { session: '', lifeMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: false } as const;
+const BY_OPERATOR = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: false } as const;
 
 export const operatorRules = {
   operator_confirm(tx, { code }) {
@@ -44,7 +44,7 @@ export const operatorRules = {
 
   operator_suspend(tx, { user_id }) {
     requireOperatorSession(tx);
-    suspend(tx, requireNoOperator(tx.state, user_id));
+    suspendAccount(tx, requireNonOperator(tx.state, user_id));
     return {};
   },
 
@@ -55,14 +55,14 @@ export const operatorRules = {
   operator_forget(tx, { user_id, fingerprint, stolen }) {
     const { state } = tx;
     const own = requireOperatorSession(tx).daemon.user;
-    const user = user_id === own.id ? own : requireNoOperator(state, user_id);
-    if (!endsOnlyAppPassword(tx, user, fingerprint, null)) retireOwn(tx, requireComputer(user, fingerprint, null));
+    const user = user_id === own.id ? own : requireNonOperator(state, user_id);
+    if (!tryRetireAsAppPassword(tx, user, fingerprint, null)) retireFromAccount(tx, requireComputer(user, fingerprint, null));
     if (!stolen) return {};
     const { links, apps } = grantsAfterTheft(state, user, fingerprint);
     for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
-    endAppPasswords(tx, apps);
+    revokeAppPasswords(tx, apps);
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
-    endInvitationsOf(tx, user);
+    revokeInvitationsOf(tx, user);
     return {};
   },
 
@@ -95,7 +95,7 @@ export const operatorRules = {
     const author = requireStepUp(tx).daemon.user;
     const group = requireGroup(tx.state, group_id);
     const user = requirePerson(tx.state, user_id);
-    if (role === null) requireOutside(group, user);
+    if (role === null) requireNonMember(group, user);
     if (user === group.owner && role !== 'owner') {
       throw new MtError('INVALID_ARGUMENT', `${user.id} owns ${group.id}`, 'Give the group another owner first.');
     }
@@ -112,7 +112,7 @@ export const operatorRules = {
     else if (role !== 'owner') giveRole(tx, member, asMember);
     if (role === 'owner' && user !== group.owner) {
       // An operator may invite into any group.
-      handOver(tx, group.members.get(user.id)!, { keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner) });
+      transferOwnership(tx, group.members.get(user.id)!, { keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner) });
     }
     return {};
   },
@@ -126,12 +126,12 @@ export const operatorRules = {
   operator_store(tx, payload) {
     requireStepUp(tx);
     storeRules.admit_group(tx, payload);
-    return { stored: storedOf(tx.state, requireGroup(tx.state, payload.group_id))! };
+    return { stored: storeStatusOf(tx.state, requireGroup(tx.state, payload.group_id))! };
   },
 
   operator_resume(tx, { user_id, login_code }) {
     const user = requireStepUpTarget(tx, user_id);
-    resume(tx, user);
+    resumeAccount(tx, user);
     return addCodeIfNeeded(tx, user, login_code);
   },
 
@@ -174,7 +174,7 @@ function requireStepUp(tx: Transaction): Session {
  */
 function requireStepUpTarget(tx: Transaction, userId: string): User {
   const session = requireOperatorSession(tx);
-  const user = requireNoOperator(tx.state, userId);
+  const user = requireNonOperator(tx.state, userId);
   requireRecentCode(tx.state, session);
   return user;
 }

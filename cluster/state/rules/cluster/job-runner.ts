@@ -5,15 +5,15 @@ import { hasOldRules } from '../../base/limits.ts';
 import { addJob, type Job, type JobKey, removeJob } from '../../model/jobs.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { expireGroup, isDayOver, passDay, rewindQuota, shrinkToQuota, sweep } from '../../tree/expiry.ts';
+import { expireGroup, isDayOver, advanceDay, rewindQuota, shrinkToQuota, sweepGroups } from '../../tree/expiry.ts';
 import { THINNING_ROWS, thinSpans, unpin } from '../../tree/timeline.ts';
 import { thinVersions } from '../../tree/versions.ts';
 import { continueHolding } from '../files/holding-job.ts';
 import { hasExpiredLock } from '../files/locks.ts';
 import { hasExpiredAppPassword } from '../gateway/app-passwords.ts';
 import { isExpiryDue } from '../gateway/links.ts';
-import { erase } from '../groups/dissolving.ts';
-import { bequeath, settleOrphans } from '../groups/leaving.ts';
+import { eraseGroupRows } from '../groups/dissolving.ts';
+import { reassignEntries, settleOrphans } from '../groups/leaving.ts';
 
 /** Does a part of the job, and lowers `state.budget` by the rows that it handled. @returns whether the job is done. */
 type Step = (tx: Transaction, job: Job) => boolean;
@@ -28,9 +28,9 @@ function ofGroup(step: (state: State, group: Group, job: Job, tx: Transaction) =
 
 const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
   orphans: ofGroup((_state, group, job, tx) => settleOrphans(tx, group, job)),
-  bequeath,
-  erase: ({ state }, { tree }) => erase(state, tree),
-  sweep: ({ state }, job) => sweep(state, job),
+  bequeath: reassignEntries,
+  erase: ({ state }, { tree }) => eraseGroupRows(state, tree),
+  sweep: ({ state }, job) => sweepGroups(state, job),
   expire: ofGroup(expireGroup),
   quota: ofGroup(shrinkToQuota),
   unpin: ofGroup((state, group, job) => {
@@ -59,7 +59,7 @@ export function isWorkDue(state: State, elapsedMs: number): boolean {
 export function runJobs(tx: Transaction, isExpire: boolean): void {
   const { state } = tx;
   const { started, byTurn, byKey } = state.jobs;
-  if (isExpire) passDay(state);
+  if (isExpire) advanceDay(state);
   // Under the old rules a command does all of its work.
   if (hasOldRules(state)) state.budget = Number.MAX_SAFE_INTEGER;
   while (state.budget > 0) {

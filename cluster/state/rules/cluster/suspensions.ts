@@ -6,31 +6,31 @@ import type { Transaction } from '../../access/transaction.ts';
 import { SuspendedAccount } from '../../model/operators.ts';
 import type { User } from '../../model/records.ts';
 import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/offboarding.ts';
-import { endAppPasswords } from '../accounts/end-app-passwords.ts';
-import { endInvitationsOf, revokeRedeemed } from '../accounts/invitations.ts';
-import { withdrawLoginCodes } from '../accounts/login-codes.ts';
-import { endLocksOf } from '../files/locks.ts';
+import { revokeRedeemed, revokeInvitationsOf } from '../accounts/invitations.ts';
 import { suspendLink } from '../gateway/links.ts';
-import { retireOwn } from '../groups/computers.ts';
+import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeLoginCodes } from '../accounts/login-codes.ts';
+import { releaseLocksOf } from '../files/locks.ts';
+import { retireFromAccount } from '../groups/computers.ts';
 
 /** Suspends an account. Idempotent. */
-export function suspend(tx: Transaction, user: User): void {
+export function suspendAccount(tx: Transaction, user: User): void {
   const { state } = tx;
   // Also for an account that was suspended under rules 7, which left these open.
   revokeRedeemed(tx, user, state.invitations.values());
   if (isSuspended(state, user)) return;
   state.operators.addSuspension(new SuspendedAccount(user, tx.now, recordOnlyCopies(state, user)));
   tx.emit({ type: 'user_suspended', user_id: user.id });
-  for (const computer of computersOf(user)) retireOwn(tx, computer);
-  endAppPasswords(tx, state.appPasswords.of(user.id));
-  endInvitationsOf(tx, user);
-  withdrawLoginCodes(state, state.factors.codesOf(user));
-  for (const group of groupsOf(user)) endLocksOf(tx, group, user);
+  for (const computer of computersOf(user)) retireFromAccount(tx, computer);
+  revokeAppPasswords(tx, state.appPasswords.of(user.id));
+  revokeInvitationsOf(tx, user);
+  revokeLoginCodes(state, state.factors.codesOf(user));
+  for (const group of groupsOf(user)) releaseLocksOf(tx, group, user);
   for (const link of linksOf(state, user)) suspendLink(tx, link, { doubt: 'retired' });
 }
 
 /** Lifts a suspension. The user must log in again and resume the links. Idempotent. */
-export function resume(tx: Transaction, user: User): void {
+export function resumeAccount(tx: Transaction, user: User): void {
   if (!isSuspended(tx.state, user)) return;
   tx.state.operators.removeSuspensionOf(user);
   tx.emit({ type: 'user_resumed', user_id: user.id });

@@ -4,7 +4,7 @@
 import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
 import type { DirectoryContents, Refusal } from '../../../../codec/tracker/tree-rpc.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
-import { makerIn } from '../../access/store-rights.ts';
+import { defaultPublisher } from '../../access/store-rights.ts';
 import { toHex } from '../../base/bytes.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf, PIECE_METADATA_BYTES, REFUSALS_MAX } from '../../base/limits.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
@@ -37,7 +37,7 @@ const CREDIT_SHARE_MAX = 1 / 2;
 export function publisherOf(group: Group, step: LoggedStep, author: User): User {
   return (
     (step.op === 'put' && step.publisher !== undefined && group.members.get(step.publisher)?.user) ||
-    makerIn(group, author)
+    defaultPublisher(group, author)
   );
 }
 
@@ -46,7 +46,7 @@ export function publisherOf(group: Group, step: LoggedStep, author: User): User 
  * may fill only half of that member's quota. Beyond that the sender becomes the publisher, so a full quota never blocks
  * a lost file's return.
  */
-export function withinCredit({ policy }: State, group: Group, steps: readonly LoggedStep[]): LoggedStep[] {
+export function limitPublisherClaims({ policy }: State, group: Group, steps: readonly LoggedStep[]): LoggedStep[] {
   const usedBytes = new Map<User, number>();
   return steps.map((step) => {
     if (step.op !== 'put' || step.publisher === undefined) return step;
@@ -133,7 +133,7 @@ class Plan {
     const parents = before ? [] : missingParents(ancestors);
     if (parents === null) return stale('One of its parents is not a directory in the group');
     const node = this.#nodeOf(step, before);
-    const added = [...parents.map(() => directoryOf(makerIn(this.#group, this.#user))), node];
+    const added = [...parents.map(() => directoryOf(defaultPublisher(this.#group, this.#user))), node];
     const contents = step.op === 'mkdir' ? step.contents : undefined;
     const problem = (before && this.#forbidden(before)) ?? this.#beyondLimit(added, before, contents);
     if (problem !== null) return problem;

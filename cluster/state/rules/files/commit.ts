@@ -6,7 +6,7 @@ import { fileNameOfPath, isBelow } from '../../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { isProtectedFrom } from '../../access/access.ts';
 import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
-import { makerIn } from '../../access/store-rights.ts';
+import { defaultPublisher } from '../../access/store-rights.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { hasLost, NO_CONTENT, withPast } from '../../base/past-contents.ts';
@@ -16,31 +16,31 @@ import type { Entry, File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import { Folder } from '../../model/tree-records.ts';
-import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
+import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
 import { isForked } from '../../tree/cursors.ts';
-import { addFolder, folderToDrop, receives, removeFolder } from '../../tree/folders.ts';
+import { addFolder, folderToDrop, isReceivingMode, removeFolder } from '../../tree/folders.ts';
 import {
   fallBack,
-  hold,
+  holdContent,
   inheritHolders,
-  isProven,
+  isEvictionProven,
   markFallback,
   mayEvict,
-  release,
+  releaseContent,
   shareLimitOf,
-  shareWhole,
+  addCompleteShare,
   unheldWith,
 } from '../../tree/holding.ts';
 import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { markFound } from '../../tree/lost-contents.ts';
 import { move } from '../../tree/moves.ts';
-import { addToPast, createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
-import { makeRoom, succeed } from '../../tree/versions.ts';
-import { publisherOf, refusalsOf, withinCredit } from './commit-plan.ts';
-import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
+import { addToPast, createDirectory, createSymlink, removeEntry, touchEntry, ensureTree } from '../../tree/tree.ts';
+import { enforceVersionLimit, publishNextVersion } from '../../tree/versions.ts';
+import { publisherOf, refusalsOf, limitPublisherClaims } from './commit-plan.ts';
+import { contentIn, dropFile, requireCallerInGroup, publish, emitVersionEvent } from './files.ts';
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
-import { isExposed, noteReplaced } from './replacements.ts';
+import { hasLinksOrAppPasswords, noteReplaced } from './replacements.ts';
 
 type Commit = Payloads['commit'];
 
@@ -48,7 +48,7 @@ export const commitRules = {
   commit(tx, commit) {
     const { state } = tx;
     requireTreeRules(state, 'A synced folder');
-    const { daemon, group } = memberOf(tx, commit.group_id);
+    const { daemon, group } = requireCallerInGroup(tx, commit.group_id);
     if (group.createdAt !== commit.created_at) throw replacedGroup(group);
     if (state.version < RULES_SINCE.freshProof && needsProofRules(commit)) throw needsNewerTrackers('This commit');
     if (commit.cursor && isForked(state, group, commit.cursor)) throw wentBack();
@@ -58,18 +58,18 @@ export const commitRules = {
       return { outcome: 'other_token', token: known.token, revision: known.revision };
     }
     const others = daemon.folders.filter((other) => other.group === group && other !== known);
-    const keeps = [report, ...others].some(({ mode }) => receives(mode));
-    const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.areOf(daemon.user));
-    const steps = withinCredit(state, group, commit.steps);
+    const keeps = [report, ...others].some(({ mode }) => isReceivingMode(mode));
+    const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.hasUser(daemon.user));
+    const steps = limitPublisherClaims(state, group, commit.steps);
     const refusals = refusalsOf(state, group, { daemon, shareLimit, seenRevision: commit.cursor?.revision }, steps);
     if (refusals.length > 0) return { outcome: 'refused', refusals };
 
     // The last thing that can throw, and it does so before it changes anything.
     setKeeping(tx, group, daemon, keeps);
     const folder = known ?? newFolder(tx, group, daemon, report.id);
-    const publishers = new Set<User>([makerIn(group, daemon.user)]);
+    const publishers = new Set<User>([defaultPublisher(group, daemon.user)]);
     // A reader publishes nothing, so what happens on its disk concerns no link and no app password.
-    if (commit.replaced && isExposed(state, group) && !group.memberOrStore(daemon.user.id)!.isReader)
+    if (commit.replaced && hasLinksOrAppPasswords(state, group) && !group.memberOrStore(daemon.user.id)!.isReader)
       noteReplaced(
         tx,
         group,
@@ -77,7 +77,7 @@ export const commitRules = {
       );
     for (const step of steps) applyStep(tx, group, daemon, step, publishers);
     const kept = applyHoldings(tx, group, daemon, commit, publishers);
-    for (const publisher of publishers) makeMetadataRoom(state, publisher);
+    for (const publisher of publishers) enforceMetadataQuota(state, publisher);
 
     const { mode, name, applied, next: token } = report;
     const revision = group.tree?.revision ?? 0;
@@ -100,7 +100,7 @@ function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): F
   if (dropped !== undefined) {
     const { daemon: other } = dropped;
     removeFolder(tx.state, dropped);
-    const keeps = other.folders.some((folder) => folder.group === group && receives(folder.mode));
+    const keeps = other.folders.some((folder) => folder.group === group && isReceivingMode(folder.mode));
     if (other !== daemon && !keeps) setKeeping(tx, group, other, false);
   }
   const folder = new Folder(group, daemon, id);
@@ -120,7 +120,7 @@ export function applyStep(
   publishers: Set<User>,
 ): void {
   const { state } = tx;
-  treeOf(state, group);
+  ensureTree(state, group);
   if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
   const entry = state.entries.at(group, step.path);
   if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
@@ -134,8 +134,8 @@ export function applyStep(
   if (step.op === 'remove' && step.former && entry) addFormer(tx, entry, toHex(step.former));
   if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
   else if (entry !== undefined) removeEntry(state, entry);
-  const maker = makerIn(group, daemon.user);
-  if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, maker);
+  const maker = defaultPublisher(group, daemon.user);
+  if (step.op === 'link') createSymlink(state, state.entries.ensurePlace(group, step.path), step.target, maker);
   if (step.op !== 'mkdir') return;
   createDirectory(state, state.entries.ensurePlace(group, step.path), { maker, origin: tx.index });
   for (const { path, hash } of step.former ?? []) {
@@ -155,12 +155,12 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
   if (step.former) addFormer(tx, file, toHex(step.former));
   // Only at this path: the editor may have missed a rename, and the file under its new name is then still lost.
   if (step.edited && hasLost(file.past, toHex(step.edited))) addToPast(tx.state, file, toHex(step.edited));
-  shareWhole(tx, file, daemon);
+  addCompleteShare(tx, file, daemon);
   const twin = inheritHolders(tx, file);
   // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
   const hash = file.content.manifestHash;
   const lacksTwins = twin !== undefined && !twin.sharers.get(daemon)?.complete;
-  if (lacksTwins || isReleasing(tx.state, group, daemon, hash)) hold(tx, group, daemon, hash, false);
+  if (lacksTwins || isReleasing(tx.state, group, daemon, hash)) holdContent(tx, group, daemon, hash, false);
   return file;
 }
 
@@ -182,10 +182,10 @@ export function putVersion(
     touch(tx, file, step);
   } else {
     const before = file;
-    file = succeed(tx, file, content, daemon.user, file.publisher, { ...attributes, hidden: file.hidden });
+    file = publishNextVersion(tx, file, content, daemon.user, file.publisher, { ...attributes, hidden: file.hidden });
     if (step.fallback) markFallback(tx.state, file, before, file.began);
-    tellVersion(tx, 'file_replaced', file, daemon);
-    makeRoom(tx.state, file);
+    emitVersionEvent(tx, 'file_replaced', file, daemon);
+    enforceVersionLimit(tx.state, file);
   }
   return file;
 }
@@ -196,7 +196,7 @@ function touch({ state }: Transaction, file: File, step: { mtime_ms: number; exe
 
 /** Applies a commit's holds, evictions and releases. @returns the indexes of the refused evictions. */
 function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
-  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash, true));
+  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => holdContent(tx, group, daemon, hash, true));
   emitFetches(tx, group, daemon.user, fetched);
   const kept: number[] = [];
   const verdicts = new Map<string, boolean>();
@@ -208,17 +208,17 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
       verdicts.set(
         hash,
         proof
-          ? isProven(tx.state, group, daemon, hash, others, proof)
+          ? isEvictionProven(tx.state, group, daemon, hash, others, proof)
           : mayEvict(tx.state, group, daemon, hash, others),
       );
-      if (verdicts.get(hash)) release(tx, group, daemon, hash);
+      if (verdicts.get(hash)) releaseContent(tx, group, daemon, hash);
     }
     if (!verdicts.get(hash)) kept.push(index);
   }
   // After all releases, so that no version is chosen that the same commit releases.
   const released = [...new Set(commit.release.map(toHex))];
   const fallsBack = commit.folder.mode === 'two-way' && !commit.ignored;
-  const last = released.flatMap((hash) => release(tx, group, daemon, hash, fallsBack));
+  const last = released.flatMap((hash) => releaseContent(tx, group, daemon, hash, fallsBack));
   if (!fallsBack) return kept;
   // A job decides about its own files, and one that is still adding a holder leaves none of them lost.
   const settled = released.filter(

@@ -16,16 +16,16 @@ import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
-import { fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
+import { fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf, addCompleteShare } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
-import { hasMetadataRoom, requireMetadataRoom } from '../../tree/metadata-room.ts';
+import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-room.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
 import {
   addVersion,
   adoptDisplaced,
-  allWith,
+  versionsWithContent,
   attributesOf,
   endEarlierShares,
   endLatestEarlierShare,
@@ -33,17 +33,17 @@ import {
   forgetLost,
   hasCopies,
   isRemoved,
-  makeRoom,
-  mayHave,
+  enforceVersionLimit,
+  mayFetchVersion,
   newVersion,
-  ownEarlier,
-  placeOf,
+  ownEarlierVersions,
+  eventFileFields,
   requireEditor,
   requirePublisher,
   retire,
   STOP_SHARING,
-  succeed,
-  versionMeant,
+  publishNextVersion,
+  versionToRestore,
   versionsAt,
   versionsOf,
 } from '../../tree/versions.ts';
@@ -53,7 +53,7 @@ const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
 
 export const fileRules = {
   share_file(tx, payload) {
-    const { daemon, group } = memberOf(tx, payload.group_id);
+    const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
     const manifestHash = toHex(payload.manifest_hash);
     const listed = tx.state.entries.file(group, payload.file_name);
     if (listed === undefined) {
@@ -83,7 +83,7 @@ export const fileRules = {
 
   /** Publishes a new version, unless the current version differs from the one that this daemon saw. */
   replace_file(tx, payload) {
-    const { daemon, group } = memberOf(tx, payload.group_id);
+    const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
     const listed = tx.state.entries.file(group, payload.file_name);
     if (listed === undefined) {
       return { new_file: true, version: publishFirst(tx, group, daemon, payload).version };
@@ -95,25 +95,25 @@ export const fileRules = {
     }
     requireEditor(listed, daemon, 'publish a new version of it', 'Share yours under another name.');
     if (payload.replaces !== null && toHex(payload.replaces) !== listed.content.manifestHash) throw conflict(listed);
-    if (!listed.sharers.has(daemon)) requireRoom(tx, daemon);
-    requireMetadataRoom(tx.state, listed.publisher, content, listed);
-    const file = succeed(tx, listed, content, daemon.user, listed.publisher, {
+    if (!listed.sharers.has(daemon)) requireShareQuota(tx, daemon);
+    requireMetadataQuota(tx.state, listed.publisher, content, listed);
+    const file = publishNextVersion(tx, listed, content, daemon.user, listed.publisher, {
       ...NO_ATTRIBUTES,
       executable: tx.state.version >= RULES_SINCE.freshProof && listed.executable,
       hidden: listed.hidden,
     });
-    tellVersion(tx, 'file_replaced', file, daemon);
+    emitVersionEvent(tx, 'file_replaced', file, daemon);
     if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, true);
     endLatestEarlierShare(tx.state, file, daemon);
     inheritHolders(tx, file);
-    makeRoom(tx.state, file);
-    makeMetadataRoom(tx.state, file.publisher);
+    enforceVersionLimit(tx.state, file);
+    enforceMetadataQuota(tx.state, file.publisher);
     return { new_file: false, version: file.version };
   },
 
   /** Makes an earlier version current again, or restores a removed file. */
   restore_file(tx, { group_id, file_name, version }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const listed = tx.state.entries.file(group, file_name);
     if (!listed) adoptDisplaced(tx.state, group, file_name);
     const { earlier, removed } = versionsOf(tx.state, group, file_name);
@@ -127,7 +127,7 @@ export const fileRules = {
         withCommand('See which can be: ', `mt list_files ${group.id} --removed`),
       );
     }
-    const target = versionMeant(tx.state, { group, name: file_name, version }, daemon.user);
+    const target = versionToRestore(tx.state, { group, name: file_name, version }, daemon.user);
     requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
     if (target === undefined) throw noSuchVersion(newest, version);
     if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
@@ -141,29 +141,29 @@ export const fileRules = {
       );
     }
     const { publisher } = listed ?? target;
-    requireMetadataRoom(tx.state, publisher, target.content, listed);
+    requireMetadataQuota(tx.state, publisher, target.content, listed);
     if (!listed) requireNoFileAbove(tx.state, group, file_name);
     if (!listed) requirePlace(tx.state, group, file_name, daemon.user);
     if (target.removed) bringBack(tx.state, target);
     const file =
       target.retired === 0
         ? target
-        : succeed(tx, newest, target.content, daemon.user, publisher, {
+        : publishNextVersion(tx, newest, target.content, daemon.user, publisher, {
             ...attributesOf(target),
             hidden: newest.hidden,
           });
     // It is the removed file itself, so all versions of the name are its own.
     if (!listed && tx.state.version >= RULES_SINCE.trees) touchEntry(tx.state, file, { origin: 1 });
-    makeMetadataRoom(tx.state, publisher);
-    tellVersion(tx, 'file_restored', file, daemon);
+    enforceMetadataQuota(tx.state, publisher);
+    emitVersionEvent(tx, 'file_restored', file, daemon);
     inheritHolders(tx, file);
     return { version: file.version };
   },
 
   /** Records that this daemon no longer has the content, or has abandoned its download. */
   drop_copy(tx, payload) {
-    const { daemon, group } = memberOf(tx, payload.group_id);
-    const files = allWith(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
+    const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
+    const files = versionsWithContent(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
     dropShares(tx, daemon, files);
     return {};
   },
@@ -183,31 +183,31 @@ export const fileRules = {
   },
 
   stop_share(tx, { group_id, file_name }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const file = requireFile(tx.state, group, file_name);
     // A daemon that has only an earlier version shares that.
     const isSharer = file.sharers.has(daemon);
-    if (!isSharer && !ownEarlier(tx.state, file).some(({ sharers }) => sharers.has(daemon))) {
+    if (!isSharer && !ownEarlierVersions(tx.state, file).some(({ sharers }) => sharers.has(daemon))) {
       throw new MtError(
         'NO_SUCH_SHARE',
         `You do not share "${file.name}" in ${group.id} from here`,
         withCommand('List your shares with: ', 'mt show_shares'),
       );
     }
-    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.emit({ type: 'share_stopped', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
     endEarlierShares(tx.state, file, daemon);
     if (isSharer) endShare(tx, file, daemon, 'stopped');
     return {};
   },
 
   remove_file(tx, { group_id, file_name }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     remove(tx, requireFile(tx.state, group, file_name), daemon);
     return {};
   },
 
   remove_version(tx, { group_id, file_name, manifest_hash }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const file = requireFile(tx.state, group, file_name);
     if (file.content.manifestHash !== toHex(manifest_hash)) throw conflict(file);
     remove(tx, file, daemon);
@@ -216,13 +216,13 @@ export const fileRules = {
 
   /** Reassigns a file and its versions to another member. Idempotent. */
   change_publisher(tx, { group_id, file_name, user_id }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const file = requireFile(tx.state, group, file_name);
     requirePublisher(file, daemon, 'hand it over');
     const { user } = requireMemberNamed(group, user_id);
     const { publisher: previous } = file;
     if (user === previous) return {};
-    if (!hasMetadataRoom(tx.state, user, file.content)) {
+    if (!hasMetadataQuota(tx.state, user, file.content)) {
       throw new MtError(
         'FORBIDDEN',
         withCause(`The trackers have no room for more files of ${user.id}`, 'server_limit'),
@@ -230,8 +230,8 @@ export const fileRules = {
       );
     }
     for (const version of [...versionsAt(tx.state, file).earlier, file]) setPublisher(tx.state, version, user);
-    makeMetadataRoom(tx.state, user);
-    tx.emit({ type: 'publisher_changed', ...placeOf(file), user_id, previous: previous.id });
+    enforceMetadataQuota(tx.state, user);
+    tx.emit({ type: 'publisher_changed', ...eventFileFields(file), user_id, previous: previous.id });
     return {};
   },
 } satisfies Partial<Rules>;
@@ -240,7 +240,7 @@ export const fileRules = {
 export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File[]): void {
   const { user, fingerprint } = daemon;
   for (const file of files.filter(({ sharers }) => sharers.has(daemon))) {
-    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: user.id, fingerprint });
+    tx.emit({ type: 'share_stopped', ...eventFileFields(file), user_id: user.id, fingerprint });
     endShare(tx, file, daemon, 'dropped');
   }
 }
@@ -269,7 +269,7 @@ export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, ha
   const { state } = tx;
   const { dir, leaf, content, version } = file;
   const isLost = hasLeft && state.version >= RULES_SINCE.confirmers;
-  if (isLost) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version });
+  if (isLost) tx.emit({ type: 'file_lost', ...eventFileFields(file), user_id: user.id, version });
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   if (hasLeft && fallBack(tx, file, user)) return;
   dropAndPrune(tx, file, 'last_share', hasLeft);
@@ -310,7 +310,7 @@ export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_
   else if (state.version < RULES_SINCE.trees) retire(state, file);
   else vacate(state, file, isLost ? '' : file.content.manifestHash, () => retire(state, file));
   const manifest_hash = fromHex(file.content.manifestHash);
-  tx.emit({ type: 'file_removed', ...placeOf(file), reason, manifest_hash, version });
+  tx.emit({ type: 'file_removed', ...eventFileFields(file), reason, manifest_hash, version });
 }
 
 export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): Content {
@@ -321,14 +321,14 @@ export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'fi
 /** Checks the quotas, and publishes a file under a name that is not listed. */
 function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Payloads['share_file']): File {
   const { file_name: name } = payload;
-  requireRoom(tx, daemon);
+  requireShareQuota(tx, daemon);
   const content = contentIn(payload);
-  requireMetadataRoom(tx.state, daemon.user, content);
+  requireMetadataQuota(tx.state, daemon.user, content);
   requirePlace(tx.state, group, name, daemon.user);
   const file = publish(tx, group, name, content, daemon.user, { ...NO_ATTRIBUTES, hidden: !isValidFileName(name) });
-  shareWhole(tx, file, daemon);
+  addCompleteShare(tx, file, daemon);
   inheritHolders(tx, file);
-  makeMetadataRoom(tx.state, daemon.user);
+  enforceMetadataQuota(tx.state, daemon.user);
   return file;
 }
 
@@ -346,13 +346,13 @@ export function publish(
   const place = state.entries.ensurePlace(group, pathOfFileName(name));
   const removed = state.version < RULES_SINCE.trees ? undefined : versionsAt(state, place).removed.at(-1);
   const file = removed
-    ? succeed(tx, removed, content, user, publisher, attributes)
+    ? publishNextVersion(tx, removed, content, user, publisher, attributes)
     : newVersion(tx, place, content, publisher);
   file.by = user.id;
-  if (removed) makeRoom(state, file);
+  if (removed) enforceVersionLimit(state, file);
   else addVersion(state, file, attributes);
   const about = {
-    ...placeOf(file),
+    ...eventFileFields(file),
     user_id: user.id,
     size: content.size,
     manifest_hash: fromHex(content.manifestHash),
@@ -361,7 +361,7 @@ export function publish(
   return file;
 }
 
-export function tellVersion(
+export function emitVersionEvent(
   tx: Transaction,
   type: 'file_replaced' | 'file_restored',
   file: File,
@@ -369,7 +369,7 @@ export function tellVersion(
 ): void {
   const { size, manifestHash } = file.content;
   const content = { version: file.version, size, manifest_hash: fromHex(manifestHash) };
-  tx.emit({ type, ...placeOf(file), user_id: user.id, ...content });
+  tx.emit({ type, ...eventFileFields(file), user_id: user.id, ...content });
 }
 
 function conflict({ group, name, version, by }: File): MtError {
@@ -393,13 +393,13 @@ function nameTaken({ group, name, by }: File): MtError {
   );
 }
 
-function noSuchVersion({ group, name, version }: File, asked: number | null): MtError {
+function noSuchVersion({ group, name, version }: File, requested: number | null): MtError {
   return fileRefusal(
     'NO_SUCH_FILE',
     withCause(
-      asked === null
+      requested === null
         ? `"${name}" in "${group.id}" has no earlier version that could be restored`
-        : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
+        : `"${name}" in "${group.id}" has no version ${requested}; the newest is ${version}`,
       'no_such_version',
       { group: group.id, file: name },
     ),
@@ -414,21 +414,21 @@ function haveWhole(tx: Transaction, file: File, daemon: Daemon): void {
 function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
   const share = file.sharers.get(daemon);
   if (share === undefined) {
-    requireRoom(tx, daemon);
+    requireShareQuota(tx, daemon);
     startShare(tx, file, daemon, complete);
   } else {
     tx.state.entries.setShare(file, daemon, true);
-    tx.emit({ type: 'share_completed', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.emit({ type: 'share_completed', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
   }
 }
 
 function startShare(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
   tx.state.entries.setShare(file, daemon, complete);
   const { user, fingerprint } = daemon;
-  tx.emit({ type: 'share_started', ...placeOf(file), user_id: user.id, fingerprint, complete });
+  tx.emit({ type: 'share_started', ...eventFileFields(file), user_id: user.id, fingerprint, complete });
 }
 
-export function memberOf(tx: Transaction, groupId: string): { daemon: Daemon; group: Group } {
+export function requireCallerInGroup(tx: Transaction, groupId: string): { daemon: Daemon; group: Group } {
   const { daemon } = tx.session();
   const group = requireGroup(tx.state, groupId);
   requireMember(group, daemon);
@@ -442,11 +442,11 @@ function contentOf(
   tx: Transaction,
   payload: { readonly group_id: string; readonly file_name: string; readonly manifest_hash: Uint8Array },
 ): { daemon: Daemon; file: File } {
-  const { daemon, group } = memberOf(tx, payload.group_id);
+  const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
   const meant = findAnyContent(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
   // A daemon that reports a complete copy of a removed file must learn of the removal.
   const isKnown = meant?.sharers.get(daemon)?.complete && isRemoved(tx.state, meant);
-  if (meant !== undefined && !isKnown && mayHave(tx.state, meant, daemon)) return { daemon, file: meant };
+  if (meant !== undefined && !isKnown && mayFetchVersion(tx.state, meant, daemon)) return { daemon, file: meant };
   const file = requireFile(tx.state, group, payload.file_name);
   throw fileRefusal(
     'NO_SUCH_FILE',
@@ -458,7 +458,7 @@ function contentOf(
   );
 }
 
-function requireRoom(tx: Transaction, daemon: Daemon): void {
+function requireShareQuota(tx: Transaction, daemon: Daemon): void {
   const filesPerUser = shareLimitOf(tx.state, daemon.user);
   if (daemon.user.shareCount < filesPerUser) return;
   throw new MtError(

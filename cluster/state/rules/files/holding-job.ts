@@ -9,7 +9,7 @@ import type { State } from '../../model/state.ts';
 import { hasFolder } from '../../tree/folders.ts';
 import { addHolder, fallBack, removeHolder } from '../../tree/holding.ts';
 import { HOLDING_POSITION_FORMAT, hasHoldJob, holdJobsOf, subjectOf } from '../../tree/holding-jobs.ts';
-import { placeOf } from '../../tree/versions.ts';
+import { eventFileFields } from '../../tree/versions.ts';
 
 /** What a fallback takes of a command's budget: it leaves a version, a span and an event. */
 const ROWS_PER_FALLBACK = 2;
@@ -22,7 +22,7 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
   // A computer that has left the group, or was retired, has no folder there.
   if (daemon === undefined || (declaration.kind === 'hold' && !hasFolder(daemon, group))) return true;
   const mayFallBack = declaration.kind === 'release' && declaration.fallsBack;
-  const page = state.entries.twinsAfter(
+  const page = state.entries.pageWithContent(
     group,
     hash,
     after,
@@ -87,7 +87,7 @@ export function emitFetches(tx: Transaction, group: Group, { id: user_id }: User
   const isCounted = !hasOldRules(tx.state);
   const named = Math.max(FETCHED_PER_COMMIT_MAX, isCounted ? NAMED_FETCHES_MAX - group.counts.fetches : 0);
   for (const file of fetched.slice(0, named))
-    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id, version: file.version });
+    tx.emit({ type: 'file_fetched', ...eventFileFields(file), user_id, version: file.version });
   if (isCounted && fetched.length > named)
     tx.emit({ type: 'files_fetched', group_id: group.id, user_id, files: fetched.length - named });
 }

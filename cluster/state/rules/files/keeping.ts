@@ -9,23 +9,23 @@ import { addKeeper, Keeper, removeKeeper } from '../../model/keepers.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { countsWithoutProof } from '../../tree/confirmers.ts';
-import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
+import { foldersOf, isReceivingMode, removeFolder } from '../../tree/folders.ts';
 import { needsCopy } from '../../tree/holding.ts';
-import { allWith } from '../../tree/versions.ts';
-import { dropShares, memberOf } from './files.ts';
+import { versionsWithContent } from '../../tree/versions.ts';
+import { dropShares, requireCallerInGroup } from './files.ts';
 
 export const keeperRules = {
   /** Registers the daemon as a keeper of the group. Idempotent. */
   keep_group(tx, { group_id }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     setKeeping(tx, group, daemon, true);
     return {};
   },
 
   unkeep_group(tx, { group_id }) {
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     // A receiving folder makes its daemon a keeper until a commit reports that it has ended.
-    if (!daemon.folders.some((folder) => folder.group === group && receives(folder.mode))) {
+    if (!daemon.folders.some((folder) => folder.group === group && isReceivingMode(folder.mode))) {
       setKeeping(tx, group, daemon, false);
     }
     return {};
@@ -36,8 +36,8 @@ export const keeperRules = {
    * other copy, whatever the request specifies.
    */
   give_up_copy(tx, { group_id, file_name, manifest_hash, others }) {
-    const { daemon, group } = memberOf(tx, group_id);
-    const files = allWith(tx.state, group, file_name, toHex(manifest_hash));
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
+    const files = versionsWithContent(tx.state, group, file_name, toHex(manifest_hash));
     if (files.some(({ sharers }) => sharers.get(daemon)?.complete)) {
       const needed = Math.max(others, needsCopy(tx.state, files) ? 1 : 0);
       const holders = new Set<Daemon>();
@@ -65,10 +65,10 @@ export function setKeeping(tx: Transaction, group: Group, daemon: Daemon, keeps:
   const keeper = tx.state.keepers.get(group, daemon);
   if (keeps === (keeper !== undefined)) return;
   if (keeper === undefined) {
-    makeRoom(tx.state, group, daemon);
+    evictIdleKeeper(tx.state, group, daemon);
     addKeeper(tx.state, new Keeper(group, daemon));
   } else removeKeeper(tx.state, keeper);
-  tellOf(tx, keeps ? 'keeping_began' : 'keeping_ended', group, daemon);
+  emitKeeperEvent(tx, keeps ? 'keeping_began' : 'keeping_ended', group, daemon);
 }
 
 /** Removes the folder and keeper records of a user who has left the group. */
@@ -80,7 +80,7 @@ export function endKeeping(state: State, group: Group, user: User): void {
 /**
  * Evicts a logged-out keeper if the user is at the limit, or throws. Reinstalled computers leave such keepers behind.
  */
-function makeRoom(state: State, group: Group, { user }: Daemon): void {
+function evictIdleKeeper(state: State, group: Group, { user }: Daemon): void {
   const own = state.keepers.of(group, user);
   if (own.length < KEEPERS_PER_MEMBER_MAX) return;
   const idle = own.find(({ daemon }) => daemon.session === null);
@@ -92,7 +92,7 @@ function makeRoom(state: State, group: Group, { user }: Daemon): void {
   );
 }
 
-function tellOf(tx: Transaction, type: 'keeping_began' | 'keeping_ended', group: Group, daemon: Daemon): void {
+function emitKeeperEvent(tx: Transaction, type: 'keeping_began' | 'keeping_ended', group: Group, daemon: Daemon): void {
   tx.emit({ type, group_id: group.id, user_id: daemon.user.id, fingerprint: daemon.fingerprint });
 }
 

@@ -13,11 +13,11 @@ import type { File } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { Lock } from '../../model/tree-records.ts';
-import { type GroupParams, membersGroup, type PageParams } from '../../queries/queries.ts';
+import { type GroupParams, requireGroupAsMember, type PageParams } from '../../queries/queries.ts';
 import { lockRowOf, removeLock, withFiles } from '../../tree/lock-records.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';
-import { memberOf } from './files.ts';
+import { requireCallerInGroup } from './files.ts';
 
 /** Locks are limited because every folder checks its group's locks in each round. */
 export const LOCKS_PER_GROUP_MAX = 1_000;
@@ -29,7 +29,7 @@ export const lockRules = {
   lock(tx, { group_id, path, life_ms, automatic }) {
     const { state } = tx;
     requireTreeRules(state, 'A lock');
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const { user } = daemon;
     const entry = requireFileEntry(tx.state, group, path);
     requireUnlocked(entry, user);
@@ -60,13 +60,13 @@ export const lockRules = {
   /** Releases a lock. An automatic request releases only an automatic lock. */
   unlock(tx, { group_id, path, force, automatic }) {
     requireTreeRules(tx.state, 'A lock');
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const entry = requireFileEntry(tx.state, group, path);
     const lock = lockOf(entry);
     if (force && lock?.user !== daemon.user) requireManager(group, daemon.user);
     else requireUnlocked(entry, daemon.user);
     if (lock === undefined || (automatic && !lock.automatic)) return { user_id: null };
-    endLocks(tx, [lock]);
+    releaseLocks(tx, [lock]);
     return { user_id: lock.user.id };
   },
 } satisfies Partial<Rules>;
@@ -85,12 +85,12 @@ export function hasExpiredLock(state: State, elapsedMs: number): boolean {
 export function expireLocks(tx: Transaction): void {
   if (!hasExpiredLock(tx.state, tx.elapsed)) return;
   const expired = tx.state.locks.page(null, LOCKS_PER_GROUP_MAX).filter(({ endsAt }) => endsAt <= tx.elapsed);
-  endLocks(tx, expired, (a, b) => a.endsAt - b.endsAt || compareText(a.tree.group.id, b.tree.group.id));
+  releaseLocks(tx, expired, (a, b) => a.endsAt - b.endsAt || compareText(a.tree.group.id, b.tree.group.id));
 }
 
 /** Releases the locks of a user who may no longer change the group. */
-export function endLocksOf(tx: Transaction, { tree }: Group, user: User): void {
-  endLocks(
+export function releaseLocksOf(tx: Transaction, { tree }: Group, user: User): void {
+  releaseLocks(
     tx,
     [...(tree?.locks.values() ?? [])].filter((lock) => lock.user === user),
   );
@@ -98,7 +98,7 @@ export function endLocksOf(tx: Transaction, { tree }: Group, user: User): void {
 
 export function listLocks(state: State, actor: Actor, { group_id, after, limit }: PageParams & GroupParams) {
   const size = Math.min(limit, LOCKS_PER_PAGE_MAX);
-  const locks = withFiles(state, [...(membersGroup(state, actor, group_id).tree?.locks.values() ?? [])]);
+  const locks = withFiles(state, [...(requireGroupAsMember(state, actor, group_id).tree?.locks.values() ?? [])]);
   const page = locks.filter(({ file }) => after === null || file.path > after).slice(0, size);
   return {
     locks: page.map(({ file, lock }) => lockRowOf(state, file.path, lock)),
@@ -106,7 +106,7 @@ export function listLocks(state: State, actor: Actor, { group_id, after, limit }
   };
 }
 
-function endLocks(tx: Transaction, locks: readonly Lock[], compare?: (a: Lock, b: Lock) => number): void {
+function releaseLocks(tx: Transaction, locks: readonly Lock[], compare?: (a: Lock, b: Lock) => number): void {
   for (const { lock, file } of withFiles(tx.state, locks, compare)) {
     removeLock(tx.state, lock);
     touchEntry(tx.state, file);

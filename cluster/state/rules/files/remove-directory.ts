@@ -12,7 +12,7 @@ import type { State } from '../../model/state.ts';
 import { withFiles } from '../../tree/lock-records.ts';
 import { directoryAt, pruneParents, removeEntry, talliesBelow } from '../../tree/tree.ts';
 import { mayEdit } from '../../tree/versions.ts';
-import { dropFile, memberOf } from './files.ts';
+import { dropFile, requireCallerInGroup } from './files.ts';
 
 /** Entries removed per command. Each leaves a version, a span, a tombstone and an event. */
 const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;
@@ -21,7 +21,7 @@ export const removalRules = {
   remove_directory(tx, { group_id, path }) {
     const { state } = tx;
     requirePeopleRules(state, 'Removing a directory');
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const root = state.entries.at(group, path);
     if (root?.kind !== 'directory') {
       throw new MtError(

@@ -7,19 +7,19 @@ import type { Transaction } from '../../access/transaction.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { openApp } from '../../queries/app-queries.ts';
+import { resolveAppPassword } from '../../queries/app-queries.ts';
 import { flatPrefixAt, stateOfEntry } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
-import { endAppPasswords, endAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords, revokeAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
 
 /** Reports whether the group has links or app passwords that a replacement could affect. */
-export function isExposed({ gateway, appPasswords }: State, group: Group): boolean {
+export function hasLinksOrAppPasswords({ gateway, appPasswords }: State, group: Group): boolean {
   return gateway.hasLinksIn(group.id) || appPasswords.in(group.id).length > 0;
 }
 
 export function noteReplaced(tx: Transaction, group: Group, replaced: readonly Entry[]): void {
   for (const entry of replaced) tx.state.gateway.noteReplaced(entry);
-  endAppPasswordsWithin(tx, group, replaced);
+  revokeAppPasswordsWithin(tx, group, replaced);
 }
 
 /**
@@ -31,9 +31,9 @@ export function noteEntered(tx: Transaction, group: Group, entered: readonly Ent
   const { state } = tx;
   for (const entry of entered) state.gateway.noteEntered(entry);
   const isEntered = (root: string | undefined): boolean => entered.some(({ path }) => path === root);
-  endAppPasswords(
+  revokeAppPasswords(
     tx,
-    state.appPasswords.in(group.id).filter((app) => isEntered(openApp(state, app)?.root)),
+    state.appPasswords.in(group.id).filter((app) => isEntered(resolveAppPassword(state, app)?.root)),
   );
 }
 

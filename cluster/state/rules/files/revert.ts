@@ -11,32 +11,32 @@ import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { File } from '../../model/entry.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
-import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
-import { requireKnown, sourceOf } from '../../queries/timeline-queries.ts';
+import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
+import { requireKnownRevision, sourceOf } from '../../queries/timeline-queries.ts';
 import { inheritFrom, inheritHolders } from '../../tree/holding.ts';
 import type { PathState } from '../../tree/path-history.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { touchEntry } from '../../tree/tree.ts';
-import { addVersion, makeRoom, mayEdit, newVersion, succeed, versionsAt } from '../../tree/versions.ts';
+import { addVersion, enforceVersionLimit, mayEdit, newVersion, publishNextVersion, versionsAt } from '../../tree/versions.ts';
 import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
-import { memberOf, tellVersion } from './files.ts';
-import { isExposed, noteEntered, otherDirectoriesAbove } from './replacements.ts';
+import { requireCallerInGroup, emitVersionEvent } from './files.ts';
+import { hasLinksOrAppPasswords, noteEntered, otherDirectoriesAbove } from './replacements.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
     requireTreeRules(tx.state, 'A rewind');
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     if (hasOldRules(tx.state) && reverts.some(({ entry }) => entry !== undefined))
       throw needsNewerTrackers('This rewind');
-    for (const { revision, entry } of reverts) if (entry === undefined) requireKnown(group, revision);
+    for (const { revision, entry } of reverts) if (entry === undefined) requireKnownRevision(group, revision);
     const publishers = new Set<User>([daemon.user]);
     const refused: { index: number; reason: string }[] = [];
     for (const [index, revert] of reverts.entries()) {
       const reason = group.tree === null ? 'stale' : revertPath(tx, { group, daemon, publishers }, revert);
       if (reason !== null) refused.push({ index, reason });
     }
-    for (const publisher of publishers) makeMetadataRoom(tx.state, publisher);
+    for (const publisher of publishers) enforceMetadataQuota(tx.state, publisher);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id, ...author, steps: reverts.length - refused.length, reported: false });
     return { refused };
@@ -63,7 +63,7 @@ function revertPath(tx: Transaction, context: Context, revert: Revert): string |
   if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
   if ((now?.pathRevision ?? 0) !== expect) return 'stale';
   const present = from ? state.entries.at(group, from.path) : now;
-  const mayExpose = goal !== null && state.version >= RULES_SINCE.liveLinks && isExposed(state, group);
+  const mayExpose = goal !== null && state.version >= RULES_SINCE.liveLinks && hasLinksOrAppPasswords(state, group);
   const entered = mayExpose ? otherDirectoriesAbove(state, group, revert) : [];
   if (from && present?.kind === 'directory') {
     if (goal?.id !== present.id || !entry) return 'stale';
@@ -137,14 +137,14 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
   const place = state.entries.ensurePlace(group, path);
   const before = listed ?? versionsAt(state, place).removed.at(-1);
   const file = before
-    ? succeed(tx, before, source.content, daemon.user, publisher, attributes)
+    ? publishNextVersion(tx, before, source.content, daemon.user, publisher, attributes)
     : Object.assign(newVersion(tx, place, source.content, publisher), { by: daemon.user.id });
   if (!before) addVersion(state, file, attributes);
   // It is the deleted file itself, so all versions of the name are its own.
   if (!listed && source.name === name) touchEntry(state, file, { origin: 1 });
-  tellVersion(tx, 'file_restored', file, daemon);
+  emitVersionEvent(tx, 'file_restored', file, daemon);
   inheritFrom(tx, file, source);
   inheritHolders(tx, file);
-  makeRoom(state, file);
+  enforceVersionLimit(state, file);
   return publisher;
 }

@@ -3,7 +3,7 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
-import { manages, requireTreeRules } from '../../access/guards.ts';
+import { isGroupManager, requireTreeRules } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { fromHex } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
@@ -14,11 +14,11 @@ import { TreeSnapshot } from '../../model/tree-records.ts';
 import { PINNED_SPANS_MAX } from '../../old-rules/count-limits.ts';
 import type { GroupParams } from '../../queries/queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireSnapshot, sourceOf } from '../../queries/timeline-queries.ts';
-import { syncedGroup } from '../../queries/tree-queries.ts';
+import { requireSyncedGroup } from '../../queries/tree-queries.ts';
 import { pinnedBytesOf } from '../../tree/expiry.ts';
 import { pathsOf, stateAt, wholeTree } from '../../tree/path-history.ts';
-import { treeOf } from '../../tree/tree.ts';
-import { memberOf } from './files.ts';
+import { ensureTree } from '../../tree/tree.ts';
+import { requireCallerInGroup } from './files.ts';
 
 /** Snapshots are limited because every change of a path checks all of its group's. */
 export const SNAPSHOTS_PER_GROUP_MAX = 256;
@@ -27,7 +27,7 @@ export const snapshotRules = {
   create_snapshot(tx, { group_id, name }) {
     const { state } = tx;
     requireTreeRules(state, 'A snapshot');
-    const { group } = memberOf(tx, group_id);
+    const { group } = requireCallerInGroup(tx, group_id);
     const snapshots = group.tree?.snapshots ?? [];
     const remove = `mt remove_snapshot ${group.id} <name>`;
     if (snapshots.some((one) => one.name === name)) {
@@ -58,7 +58,7 @@ export const snapshotRules = {
         ),
       );
     }
-    const tree = treeOf(state, group);
+    const tree = ensureTree(state, group);
     addSnapshot(state, new TreeSnapshot(tree, name, tree.revision, state.stamp));
     return {};
   },
@@ -66,12 +66,12 @@ export const snapshotRules = {
   remove_snapshot(tx, { group_id, name }) {
     const { state } = tx;
     requireTreeRules(state, 'A snapshot');
-    const { daemon, group } = memberOf(tx, group_id);
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
     const snapshot = requireSnapshot(group, name);
     const { tree, stamp } = snapshot;
     // An account that reuses the name of a removed one inherits nothing.
     const isMaker = stamp.by === daemon.user.id && stamp.at >= daemon.user.createdAt;
-    if (!isMaker && !manages(group, daemon.user)) {
+    if (!isMaker && !isGroupManager(group, daemon.user)) {
       const message = `Only ${stamp.by}, who took the snapshot ${name}, and the owner and admins of ${group.id} can remove it`;
       throw new MtError('FORBIDDEN', message, `Ask ${stamp.by} or ${group.owner.id}.`);
     }
@@ -94,7 +94,7 @@ export function listSnapshotEntries(
   actor: Actor,
   { group_id, name, after }: GroupParams & { readonly name: string; readonly after: string | null },
 ) {
-  const group = syncedGroup(state, actor, group_id);
+  const group = requireSyncedGroup(state, actor, group_id);
   const { revision } = requireSnapshot(group, name);
   const entries: SnapshotEntry[] = [];
   let bytes = 0;

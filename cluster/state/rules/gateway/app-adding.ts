@@ -5,23 +5,23 @@
 //   this content, or a numbered form of it has      adds only a holder
 //   anything else                                   gets a numbered name
 import { MtError } from '../../../../codec/errors.ts';
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import { type AppEdit, onlyAdds } from '../../../../codec/tracker/app-rpc.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
+import { type AppEdit, addOnlyError } from '../../../../codec/tracker/app-rpc.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { File } from '../../model/entry.ts';
 import { isOwnNewFile, pathBelow } from '../../queries/app-queries.ts';
-import { shareWhole } from '../../tree/holding.ts';
-import { entryLike } from '../../tree/similar-names.ts';
-import { isUnused, numberedNames, numberedWith } from './numbered-names.ts';
-import { openSpool, requireRoomForSpool } from './spools.ts';
+import { addCompleteShare } from '../../tree/holding.ts';
+import { findIgnoringCase } from '../../tree/similar-names.ts';
+import { isPathUnused, numberedNames, findNumberedCopy } from './numbered-names.ts';
+import { openSpool, requireSpoolQuota } from './spools.ts';
 
 /** Throws FORBIDDEN unless the edit creates a directory or touches the app password's own new file. */
 export function requireAddition(tx: Transaction, app: AppPassword, op: AppEdit['op'], path: string): void {
   const entry = tx.state.entries.at(app.terms.group, path);
   const isAllowed = op === 'mkdir' || (op === 'touch' && entry && isOwnNewFile(app, entry, tx.now));
-  if (!isAllowed) throw onlyAdds();
+  if (!isAllowed) throw addOnlyError();
 }
 
 /**
@@ -29,18 +29,18 @@ export function requireAddition(tx: Transaction, app: AppPassword, op: AppEdit['
  * lost, and the phone may delete its own next.
  * @param hash in hex.
  */
-export function holdRepeated(
+export function holdDuplicateUpload(
   tx: Transaction,
   { terms: { group, user } }: AppPassword,
   { path, hash, holder }: { path: string; hash: string; holder: Payloads['app_upload']['holder'] },
 ): File | undefined {
-  const named = entryLike(tx.state, group, path);
-  const file = (named?.content.manifestHash === hash ? named : numberedWith(tx.state, group, path, hash)) as
+  const named = findIgnoringCase(tx.state, group, path);
+  const file = (named?.content.manifestHash === hash ? named : findNumberedCopy(tx.state, group, path, hash)) as
     | File
     | undefined;
   if (!file) return undefined;
-  requireRoomForSpool(tx.state, user, holder.fingerprint, 'member');
-  shareWhole(tx, file, openSpool(tx, group, user, holder).daemon);
+  requireSpoolQuota(tx.state, user, holder.fingerprint, 'member');
+  addCompleteShare(tx, file, openSpool(tx, group, user, holder).daemon);
   return file;
 }
 
@@ -50,10 +50,10 @@ export function holdRepeated(
  */
 export function pathToAdd(tx: Transaction, app: AppPassword, path: string): string {
   const { group } = app.terms;
-  const taken = entryLike(tx.state, group, path);
+  const taken = findIgnoringCase(tx.state, group, path);
   if (!taken || (taken.path === path && taken.content.size === 0 && isOwnNewFile(app, taken, tx.now))) return path;
   const directory = parentOf(path);
-  const free = numberedNames(lastName(path), tx.index).find((name) => isUnused(tx.state, group, join(directory, name)));
+  const free = numberedNames(leafName(path), tx.index).find((name) => isPathUnused(tx.state, group, join(directory, name)));
   if (free !== undefined) return pathBelow(directory, free);
   throw new MtError('FILE_EXISTS', `"${path}" and its numbered names are taken`, 'Send it again.');
 }

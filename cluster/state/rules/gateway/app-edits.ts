@@ -2,8 +2,8 @@
 // name, so it meets the same rights, locks and quotas, and leaves the same history.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { fileNameOfPath, isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import type { AppEdit, Expected } from '../../../../codec/tracker/app-rpc.ts';
+import { fileNameOfPath, isBelow, join, leafName, parentOf } from '../../../../codec/group-path.ts';
+import type { AppEdit, PathPrecondition } from '../../../../codec/tracker/app-rpc.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireUnlocked } from '../../access/access.ts';
 import { type Rules, Transaction } from '../../access/transaction.ts';
@@ -11,20 +11,20 @@ import { toHex } from '../../base/bytes.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
-import { type OpenApp, pathBelow, requireApp, requireWritable } from '../../queries/app-queries.ts';
+import { type ResolvedAppPassword, pathBelow, requireAppPassword, requireWritable } from '../../queries/app-queries.ts';
 import { isInFolder } from '../../tree/folders.ts';
-import { entryLike } from '../../tree/similar-names.ts';
+import { findIgnoringCase } from '../../tree/similar-names.ts';
 import { delegateOf } from '../accounts/browser-sessions.ts';
 import { fileRules } from '../files/files.ts';
 import { lockRules } from '../files/locks.ts';
 import { removalRules } from '../files/remove-directory.ts';
-import { holdRepeated, pathToAdd, requireAddition } from './app-adding.ts';
-import { applyEdit, editRules, exists, moveOnto, requireAllowed } from './edits.ts';
+import { holdDuplicateUpload, pathToAdd, requireAddition } from './app-adding.ts';
+import { applyEdit, editRules, fileExistsError, moveOnto, requireStepsAllowed } from './edits.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
 export const appEditRules = {
   app_upload(tx, { secret_hash, directory, name, expect, ...put }) {
-    const open = requireApp(tx.state, toHex(secret_hash), tx.elapsed);
+    const open = requireAppPassword(tx.state, toHex(secret_hash), tx.elapsed);
     const { app } = open;
     const { group, isAddOnly } = app.terms;
     if (!tx.state.gateway.keys?.includes(tx.actor.fingerprint!)) throw unknownGateway();
@@ -33,19 +33,19 @@ export const appEditRules = {
       // A password that only adds replaces no version, so it need not have seen one.
       if (!isAddOnly || expect === 'nothing') requireExpected(tx, group, path, expect);
       const hash = toHex(put.manifest_hash);
-      const repeated = isAddOnly && holdRepeated(own, app, { path, hash, holder: put.holder });
+      const repeated = isAddOnly && holdDuplicateUpload(own, app, { path, hash, holder: put.holder });
       if (repeated) return { name: repeated.leaf };
       const to = isAddOnly ? pathToAdd(own, app, path) : path;
       const entry = tx.state.entries.at(group, to);
-      if (entry && entry.kind !== 'file') throw exists(to);
+      if (entry && entry.kind !== 'file') throw fileExistsError(to);
       editRules.upload(own, { group_id: group.id, path: to, expect: entry?.pathRevision ?? 0, ...put });
       noteWriter(own, app, to);
-      return isAddOnly ? { name: lastName(to) } : {};
+      return isAddOnly ? { name: leafName(to) } : {};
     });
   },
 
   app_edit(tx, { secret_hash, edit }) {
-    const open = requireApp(tx.state, toHex(secret_hash), tx.elapsed);
+    const open = requireAppPassword(tx.state, toHex(secret_hash), tx.elapsed);
     if (edit.op !== 'note_use') return { done: asUser(tx, open, (own) => applyAppEdit(own, open, edit)) };
     tx.state.records.update(open.app);
     open.app.usedAt = tx.now;
@@ -54,7 +54,7 @@ export const appEditRules = {
 } satisfies Partial<Rules>;
 
 /** Runs `work` on behalf of the app password's user. @throws MtError FORBIDDEN unless the password may write. */
-function asUser<R>(tx: Transaction, { app }: OpenApp, work: (own: Transaction) => R): R {
+function asUser<R>(tx: Transaction, { app }: ResolvedAppPassword, work: (own: Transaction) => R): R {
   const { user, fingerprint } = app.terms;
   requireWritable(app);
   const own = new Transaction(tx.state, delegateOf(user, fingerprint));
@@ -72,7 +72,7 @@ function asUser<R>(tx: Transaction, { app }: OpenApp, work: (own: Transaction) =
 }
 
 /** Applies one edit. Returns false if a directory's removal is not complete yet. */
-function applyAppEdit(tx: Transaction, { app, root }: OpenApp, edit: Exclude<AppEdit, { op: 'note_use' }>): boolean {
+function applyAppEdit(tx: Transaction, { app, root }: ResolvedAppPassword, edit: Exclude<AppEdit, { op: 'note_use' }>): boolean {
   const { group } = app.terms;
   const named = { group_id: group.id, path: pathBelow(root, edit.path) };
   const { path } = named;
@@ -96,7 +96,7 @@ function applyAppEdit(tx: Transaction, { app, root }: OpenApp, edit: Exclude<App
   return true;
 }
 
-function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expect: Expected): void {
+function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expect: PathPrecondition): void {
   const { group, path } = entry;
   if (to === path || isBelow(to, path) || isBelow(path, to)) {
     throw new MtError('FORBIDDEN', `"${path}" cannot be moved onto or into itself, or onto a directory above it`);
@@ -110,8 +110,8 @@ function move(tx: Transaction, app: AppPassword, entry: Entry, to: string, expec
     noteWriter(tx, app, to);
   } else {
     // The caller removes what is in the way on FILE_EXISTS, so any other refusal comes first.
-    requireAllowed(tx, group, [{ op: 'move', path, expect: entry.pathRevision, to: besides(to, tx.index) }], path);
-    throw exists(to);
+    requireStepsAllowed(tx, group, [{ op: 'move', path, expect: entry.pathRevision, to: besides(to, tx.index) }], path);
+    throw fileExistsError(to);
   }
 }
 
@@ -145,12 +145,12 @@ function requireFreePlace({ state }: Transaction, group: Group, path: string, mo
   if (parent !== '' && state.entries.at(group, parent)?.kind !== 'directory') {
     throw new MtError('NO_SUCH_FILE', `${group.id} has no directory "${parent}"`);
   }
-  const taken = entryLike(state, group, path);
-  if (taken && taken.id !== moved?.id) throw exists(taken.path);
+  const taken = findIgnoringCase(state, group, path);
+  if (taken && taken.id !== moved?.id) throw fileExistsError(taken.path);
 }
 
 /** Checks the precondition `expect`, and returns the entry at the path. @throws MtError VERSION_CONFLICT */
-function requireExpected({ state }: Transaction, group: Group, path: string, expect: Expected): Entry | undefined {
+function requireExpected({ state }: Transaction, group: Group, path: string, expect: PathPrecondition): Entry | undefined {
   const entry = state.entries.at(group, path);
   const isMet =
     typeof expect === 'string'
@@ -164,7 +164,7 @@ function requireExpected({ state }: Transaction, group: Group, path: string, exp
  * Returns a directory's present path, given its entry id.
  * @throws MtError NO_SUCH_FILE if it is outside the app password's scope.
  */
-function requireDirectoryOf({ state }: Transaction, { app, root }: OpenApp, id: number): string {
+function requireDirectoryOf({ state }: Transaction, { app, root }: ResolvedAppPassword, id: number): string {
   if (id === app.terms.entry) return root;
   const entry = state.entries.withId(app.terms.group, id);
   if (entry?.kind === 'directory' && isBelow(entry.path, root)) return entry.path;

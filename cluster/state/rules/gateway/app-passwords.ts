@@ -19,11 +19,11 @@ import { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { openApp } from '../../queries/app-queries.ts';
+import { resolveAppPassword } from '../../queries/app-queries.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireUnusedKey } from '../accounts/browser-sessions.ts';
-import { endAppPasswords } from '../accounts/end-app-passwords.ts';
-import { memberOf } from '../files/files.ts';
+import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
+import { requireCallerInGroup } from '../files/files.ts';
 import { unknownGateway } from './gateway-keys.ts';
 
 export const appPasswordRules = {
@@ -31,7 +31,7 @@ export const appPasswordRules = {
     const { state } = tx;
     const isAddOnly = add === true;
     const isWritable = write || isAddOnly;
-    const { group, daemon } = memberOf(tx, group_id);
+    const { group, daemon } = requireCallerInGroup(tx, group_id);
     const { user } = daemon;
     const directory = path === '' ? null : requireDirectory(state, group, path);
     const { url } = state.gateway;
@@ -88,22 +88,22 @@ export const appPasswordRules = {
 export function revokeUnauthorizedAppPasswords(tx: Transaction): void {
   const { appPasswords } = tx.state;
   for (const event of [...tx.events]) {
-    if (event.type === 'password_changed') endAppPasswords(tx, appPasswords.of(event.user_id));
+    if (event.type === 'password_changed') revokeAppPasswords(tx, appPasswords.of(event.user_id));
     if (event.type !== 'member_left') continue;
     const inGroup = appPasswords.of(event.user_id).filter(({ terms }) => terms.group.id === event.group_id);
-    endAppPasswords(tx, inGroup);
+    revokeAppPasswords(tx, inGroup);
   }
   if (appPasswords.vacated.size === 0) return;
-  const homeless = [...appPasswords.vacated].filter((app) => openApp(tx.state, app) === null);
+  const orphaned = [...appPasswords.vacated].filter((app) => resolveAppPassword(tx.state, app) === null);
   appPasswords.vacated.clear();
-  endAppPasswords(tx, homeless);
+  revokeAppPasswords(tx, orphaned);
 }
 
 /**
  * Revokes the user's app passwords that have this key or were created on this computer, and returns their number.
  * @param group null for every group.
  */
-export function endAppPasswordsOf(
+export function revokeAppPasswordsOf(
   tx: Transaction,
   user: User,
   role: { readonly fingerprint: string } | { readonly computer: string },
@@ -113,18 +113,18 @@ export function endAppPasswordsOf(
     (group === null || terms.group === group) &&
     ('computer' in role ? terms.computer === role.computer : terms.fingerprint === role.fingerprint);
   const ended = tx.state.appPasswords.of(user.id).filter(isMeant);
-  endAppPasswords(tx, ended);
+  revokeAppPasswords(tx, ended);
   return ended.length;
 }
 
 export function hasExpiredAppPassword({ appPasswords }: State, elapsedMs: number): boolean {
-  return appPasswords.byEnd.page(null, 1).some(({ terms }) => terms.endsAt <= elapsedMs);
+  return appPasswords.byExpiry.page(null, 1).some(({ terms }) => terms.endsAt <= elapsedMs);
 }
 
 export function expireAppPasswords(tx: Transaction): void {
-  const first = tx.state.appPasswords.byEnd.page(null, EXPIRED_PER_COMMAND_MAX);
+  const first = tx.state.appPasswords.byExpiry.page(null, EXPIRED_PER_COMMAND_MAX);
   const expired = first.filter(({ terms }) => terms.endsAt <= tx.elapsed);
-  endAppPasswords(tx, expired);
+  revokeAppPasswords(tx, expired);
 }
 
 /** Returns the directory at a path. @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT */

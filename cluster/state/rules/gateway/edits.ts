@@ -14,17 +14,17 @@ import type { State } from '../../model/state.ts';
 import { requireLink, requireTarget } from '../../queries/link-queries.ts';
 import { isInFolder } from '../../tree/folders.ts';
 import { followMoves } from '../../tree/follow-moves.ts';
-import { inheritFrom, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { inheritFrom, inheritHolders, shareLimitOf, addCompleteShare } from '../../tree/holding.ts';
 import { stateOfPath } from '../../tree/path-history.ts';
-import { obstacleTo } from '../../tree/similar-names.ts';
-import { treeOf } from '../../tree/tree.ts';
+import { findCaseCollision } from '../../tree/similar-names.ts';
+import { ensureTree } from '../../tree/tree.ts';
 import { applyStep, putVersion } from '../files/commit.ts';
 import { refusalsOf } from '../files/commit-plan.ts';
-import { memberOf } from '../files/files.ts';
+import { requireCallerInGroup } from '../files/files.ts';
 import { countsAsGateway, unknownGateway } from './gateway-keys.ts';
 import { carryLiveLinks } from './link-targets.ts';
-import { isUnused, numberedNames } from './numbered-names.ts';
-import { openSpool, requireRoomForSpool } from './spools.ts';
+import { isPathUnused, numberedNames } from './numbered-names.ts';
+import { openSpool, requireSpoolQuota } from './spools.ts';
 
 type Put = Extract<LoggedStep, { op: 'put' }>;
 
@@ -40,9 +40,9 @@ export const editRules = {
   /** Makes a directory, or with `to` moves an entry. */
   edit_tree(tx, { group_id, path, to }) {
     const { state } = tx;
-    const { group, daemon } = memberOf(tx, group_id);
+    const { group, daemon } = requireCallerInGroup(tx, group_id);
     const entry = state.entries.at(group, path);
-    if (state.entries.at(group, to ?? path)) throw exists(to ?? path);
+    if (state.entries.at(group, to ?? path)) throw fileExistsError(to ?? path);
     if (to !== null && !entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group_id}`);
     const expect = entry?.pathRevision ?? 0;
     const step: LoggedStep = to === null ? { op: 'mkdir', path, expect } : { op: 'move', path, expect, to };
@@ -51,19 +51,19 @@ export const editRules = {
       copyAndRemove(tx, daemon, entry as File, to!);
     } else if (refusal) throw errorOf(refusal, path);
     else applyStep(tx, group, daemon, step, new Set());
-    tellCommitted(tx, group, daemon);
+    emitCommitted(tx, group, daemon);
     return {};
   },
 
   upload(tx, { group_id, holder, as_of, expect_sha1, ...sent }) {
-    const { group, daemon } = memberOf(tx, group_id);
+    const { group, daemon } = requireCallerInGroup(tx, group_id);
     const put = as_of === undefined ? sent : { ...sent, ...afterMoves(tx.state, group, sent, as_of) };
     if (expect_sha1 !== undefined && tx.state.entries.at(group, put.path)?.content.sha1 !== expect_sha1) {
       throw new MtError('VERSION_CONFLICT', `"${put.path}" has changed in the group`, 'Add the file again.');
     }
-    const taken = put.expect === 0 && obstacleTo(tx.state, group, put.path);
-    if (taken) throw exists(taken.path);
-    requireRoomForSpool(tx.state, daemon.user, holder.fingerprint, 'member');
+    const taken = put.expect === 0 && findCaseCollision(tx.state, group, put.path);
+    if (taken) throw fileExistsError(taken.path);
+    requireSpoolQuota(tx.state, daemon.user, holder.fingerprint, 'member');
     publishSpooled(tx, group, daemon.user, holder, { op: 'put', executable: false, ...put });
     return {};
   },
@@ -80,7 +80,7 @@ export const editRules = {
     }
     const path = freePath(tx, group, directory, name);
     const holder = { fingerprint: tx.actor.fingerprint!, address };
-    requireRoomForSpool(state, maker, holder.fingerprint, 'visitor');
+    requireSpoolQuota(state, maker, holder.fingerprint, 'visitor');
     state.stamp = { by: maker.id, at: tx.now };
     const put = { op: 'put', path, expect: 0, mtime_ms, executable: false, ...content } as const;
     publishSpooled(tx, group, maker, holder, put);
@@ -92,12 +92,12 @@ export const editRules = {
   },
 } satisfies Partial<Rules>;
 
-/** Checks and applies a single step on behalf of the session. @throws MtError as `requireAllowed` */
+/** Checks and applies a single step on behalf of the session. @throws MtError as `requireStepsAllowed` */
 export function applyEdit(tx: Transaction, group: Group, step: LoggedStep): void {
   const { daemon } = tx.session();
-  requireAllowed(tx, group, [step], step.path);
+  requireStepsAllowed(tx, group, [step], step.path);
   applyStep(tx, group, daemon, step, new Set());
-  tellCommitted(tx, group, daemon);
+  emitCommitted(tx, group, daemon);
 }
 
 /**
@@ -106,11 +106,11 @@ export function applyEdit(tx: Transaction, group: Group, step: LoggedStep): void
 export function moveOnto(tx: Transaction, file: File, to: string): void {
   const { daemon } = tx.session();
   copyAndRemove(tx, daemon, file, to);
-  tellCommitted(tx, file.group, daemon);
+  emitCommitted(tx, file.group, daemon);
 }
 
 /** Dry-runs the steps, and throws the first refusal. @throws MtError VERSION_CONFLICT, FORBIDDEN, LOCKED */
-export function requireAllowed(tx: Transaction, group: Group, steps: readonly LoggedStep[], path: string): void {
+export function requireStepsAllowed(tx: Transaction, group: Group, steps: readonly LoggedStep[], path: string): void {
   const refusal = refusalOf(tx.state, group, tx.session().daemon, steps);
   if (refusal) throw errorOf(refusal, path);
 }
@@ -132,11 +132,11 @@ function publishSpooled(
   if (refusal) throw errorOf(refusal, put.path);
   const executable = state.entries.at(group, put.path)?.executable ?? false;
   const { daemon } = openSpool(tx, group, user, holder);
-  treeOf(state, group);
+  ensureTree(state, group);
   const file = putVersion(tx, group, daemon, { ...put, executable });
-  shareWhole(tx, file, daemon);
+  addCompleteShare(tx, file, daemon);
   inheritHolders(tx, file);
-  tellCommitted(tx, group, daemon);
+  emitCommitted(tx, group, daemon);
 }
 
 /**
@@ -179,7 +179,7 @@ function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string):
     piece_count: content.pieceCount,
   };
   const remove = { op: 'remove', path, expect: file.pathRevision } as const;
-  requireAllowed(tx, group, [put, remove], path);
+  requireStepsAllowed(tx, group, [put, remove], path);
   inheritFrom(tx, putVersion(tx, group, daemon, put), file);
   if (!replaced) carryLiveLinks(tx.state, file, to);
   applyStep(tx, group, daemon, remove, new Set());
@@ -194,7 +194,7 @@ function freePath(tx: Transaction, group: Group, directory: string, name: string
     const path = directory === '' ? numbered : `${directory}/${numbered}`;
     const isPlain = isValidFileName(numbered) && !name.startsWith('.') && !name.includes(fileNameOfPath('/'));
     if (!isPlain || pathProblem(path) !== null || parentOf(path) !== directory) break;
-    if (isUnused(tx.state, group, path)) return path;
+    if (isPathUnused(tx.state, group, path)) return path;
   }
   throw new MtError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
 }
@@ -207,10 +207,10 @@ function errorOf({ reason, message }: Refusal, path: string): MtError {
   return new MtError(CODE_OF[reason], `"${path}" was not changed. ${message}`);
 }
 
-export function exists(path: string): MtError {
+export function fileExistsError(path: string): MtError {
   return new MtError('FILE_EXISTS', `"${path}" exists already`, 'Choose another name.');
 }
 
-function tellCommitted(tx: Transaction, group: Group, { user, fingerprint }: Daemon): void {
+function emitCommitted(tx: Transaction, group: Group, { user, fingerprint }: Daemon): void {
   tx.emit({ type: 'committed', group_id: group.id, user_id: user.id, fingerprint, steps: 1, reported: false });
 }

@@ -17,7 +17,7 @@ import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limit
 import { LINK_ID_LENGTH, type LinkMode, type SuspendedLinks } from '../../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { countFailure, requireNotThrottled } from '../../access/attempts.ts';
-import { manages, mayLink, requireManager } from '../../access/guards.ts';
+import { isGroupManager, mayCreateLink, requireManager } from '../../access/guards.ts';
 import { isSuspended } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
@@ -32,13 +32,13 @@ import type { State } from '../../model/state.ts';
 import { requireLinkIn } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
 import { linksShowing } from '../../tree/link-losses.ts';
-import { narrow, wholeTree } from '../../tree/path-history.ts';
+import { narrowScope, wholeTree } from '../../tree/path-history.ts';
 import { changeTree } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
-import { endAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { withdrawLoginCodes } from '../accounts/login-codes.ts';
-import { memberOf } from '../files/files.ts';
+import { revokeLoginCodes } from '../accounts/login-codes.ts';
+import { requireCallerInGroup } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
 
 /** The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of those. */
@@ -49,7 +49,7 @@ export const linkRules = {
     const { state } = tx;
     const isRecorded = state.version >= RULES_SINCE.liveLinks;
     if (live && mode === 'fixed') throw new MtError('INVALID_ARGUMENT', 'A link to one version cannot be live');
-    const { group, daemon } = memberOf(tx, group_id);
+    const { group, daemon } = requireCallerInGroup(tx, group_id);
     const maker = daemon.user;
     requireRightToLink(state, group, maker);
     const isDirectory = requireLinkable(tx, group, path, mode);
@@ -113,7 +113,7 @@ export const linkRules = {
       const advice = 'The days count from now, so give more of them.';
       throw new MtError('INVALID_ARGUMENT', `The link ${link_id} already lasts longer than that`, advice);
     }
-    tx.state.gateway.setEnd(link, { endsAt: tx.elapsed + life_ms, expiresAt: expires_at });
+    tx.state.gateway.setExpiry(link, { endsAt: tx.elapsed + life_ms, expiresAt: expires_at });
     const file_name = fileNameOfPath(path);
     tx.emit({ type: 'link_extended', link_id, group_id, user_id: maker.id, file_name, expires_at });
     return { expires_at };
@@ -153,15 +153,15 @@ export const linkRules = {
     const skipped = LOST_IDS + (tx.now % LOST_IDS);
     for (const { tree } of tx.state.groups.values())
       if (tree) changeTree(tx.state, tree, { lastId: tree.lastId + skipped });
-    endAppPasswords(tx, tx.state.appPasswords.all());
-    withdrawLoginCodes(tx.state, tx.state.factors.allCodes());
-    for (const link of tx.state.gateway.linksByEnd.values())
+    revokeAppPasswords(tx, tx.state.appPasswords.all());
+    revokeLoginCodes(tx.state, tx.state.factors.allCodes());
+    for (const link of tx.state.gateway.linksByExpiry.values())
       if (link.terms.mode !== 'fixed') suspendLink(tx, link, { doubt: 'recovered' });
     return {};
   },
 
   allow_links(tx, { group_id, allow }) {
-    const { group, daemon } = memberOf(tx, group_id);
+    const { group, daemon } = requireCallerInGroup(tx, group_id);
     requireManager(group, daemon.user);
     tx.state.gateway.setPolicy(new LinkPolicy(group_id, allow));
     tx.emit({ type: 'links_allowed', group_id, allow });
@@ -188,7 +188,7 @@ export function revokeUnauthorizedLinks(tx: Transaction): void {
     if (event.type === 'group_ended' && state.gateway.url !== null) state.gateway.setLastPurge(new LastPurge(tx.index));
     if (!CHANGES_OF_RIGHTS.has(event.type) || !('group_id' in event)) continue;
     for (const link of state.gateway.linksIn(event.group_id!)) {
-      if (!mayLink(state, link.terms.group, link.terms.maker)) endLink(tx, link, 'forfeited');
+      if (!mayCreateLink(state, link.terms.group, link.terms.maker)) endLink(tx, link, 'forfeited');
     }
   }
 }
@@ -229,7 +229,7 @@ function openLinksOf(state: State, user: User, group: Group | null): Link[] {
  * revoked if its entry was purged under a later name.
  * @param spans the spans that the purge has deleted.
  */
-export function endPurgedLinks(tx: Transaction, group: Group, purged: string, spans: readonly Span[]): void {
+export function revokePurgedLinks(tx: Transaction, group: Group, purged: string, spans: readonly Span[]): void {
   const { state } = tx;
   const { gateway } = state;
   gateway.setLastPurge(new LastPurge(tx.index));
@@ -250,7 +250,7 @@ export function endPurgedLinks(tx: Transaction, group: Group, purged: string, sp
 /** Returns the present paths of the directory that a fixed link shows. */
 function presentPathsOf(state: State, { terms: { group, mode, path, revision } }: Link): string[] {
   if (mode !== 'fixed') return [];
-  const { stays } = narrow(state, wholeTree(state, group), path, { since: revision, until: revision });
+  const { stays } = narrowScope(state, wholeTree(state, group), path, { since: revision, until: revision });
   return stays.map(({ dir }) => dir.prefix.slice(0, -1));
 }
 
@@ -262,8 +262,8 @@ const CHANGES_OF_RIGHTS: ReadonlySet<string> = new Set([
 ]);
 
 export function isExpiryDue({ gateway }: State, elapsedMs: number): boolean {
-  const [link] = gateway.linksByEnd.values();
-  const [session] = gateway.sessionsByEnd.values();
+  const [link] = gateway.linksByExpiry.values();
+  const [session] = gateway.sessionsByExpiry.values();
   return Math.min(link?.terms.endsAt ?? Infinity, session?.gateway?.endsAt ?? Infinity) <= elapsedMs;
 }
 
@@ -271,8 +271,8 @@ export function isExpiryDue({ gateway }: State, elapsedMs: number): boolean {
 export function expireLinksAndBrowsers(tx: Transaction): void {
   const { state } = tx;
   for (let count = 0; count < EXPIRED_PER_COMMAND_MAX && isExpiryDue(state, tx.elapsed); count++) {
-    const [link] = state.gateway.linksByEnd.values();
-    const [session] = state.gateway.sessionsByEnd.values();
+    const [link] = state.gateway.linksByExpiry.values();
+    const [session] = state.gateway.sessionsByExpiry.values();
     if (link && link.terms.endsAt <= tx.elapsed) endLink(tx, link, 'expired');
     else endSession(tx, session!, 'revoked');
   }
@@ -280,15 +280,15 @@ export function expireLinksAndBrowsers(tx: Transaction): void {
 
 export function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
   tx.state.gateway.removeLink(link);
-  tellEnded(tx, link, reason);
+  emitLinkEnded(tx, link, reason);
 }
 
 export function suspendLink(tx: Transaction, link: Link, cause: Partial<Pick<Link, 'loss' | 'doubt'>>): void {
-  if (link.suspension === null) tellEnded(tx, link, 'suspended');
+  if (link.suspension === null) emitLinkEnded(tx, link, 'suspended');
   tx.state.gateway.setSuspension(link, cause);
 }
 
-function tellEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
+function emitLinkEnded(tx: Transaction, { terms }: Link, reason: LinkEnd): void {
   const { id, group, maker, fingerprint, path } = terms;
   const about = { link_id: id, group_id: group.id, file_name: fileNameOfPath(path) };
   tx.emit({ type: 'link_ended', ...about, maker: maker.id, fingerprint, reason });
@@ -301,10 +301,10 @@ function requireManagedLink(
   linkId: string,
   verb: 'revoke' | 'resume' | 'extend',
 ): Link {
-  const { group, daemon } = memberOf(tx, groupId);
+  const { group, daemon } = requireCallerInGroup(tx, groupId);
   const link = requireLinkIn(tx.state, group, linkId);
   const { maker } = link.terms;
-  if (maker === daemon.user || manages(group, daemon.user)) return link;
+  if (maker === daemon.user || isGroupManager(group, daemon.user)) return link;
   const message = `Only ${maker.id}, who made this link, and the owner or an admin of ${groupId} can ${verb} it`;
   throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
 }
@@ -325,7 +325,7 @@ function requireSeen(tx: Transaction, { terms: { group, path, mode } }: Link, en
  */
 function requireRightToLink(state: State, group: Group, user: User, addedCount = 1): void {
   const { gateway } = state;
-  if (!mayLink(state, group, user)) {
+  if (!mayCreateLink(state, group, user)) {
     const who = gateway.makersIn(group.id) === 'nobody' ? 'Nobody may' : 'Only the owner and admins may';
     const advice = withCommand(
       `Its owner, ${group.owner.id}, can change that: `,

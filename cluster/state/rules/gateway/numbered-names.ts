@@ -3,7 +3,7 @@ import type { Entry } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { storedName } from '../../storage/database.ts';
-import { entryLike } from '../../tree/similar-names.ts';
+import { findIgnoringCase } from '../../tree/similar-names.ts';
 
 /** Beyond this many files of one name, a file is numbered by the log index. */
 const NUMBERED_MAX = 20;
@@ -16,12 +16,12 @@ export function numberedNames(name: string, logIndex: number): string[] {
 }
 
 /** Reports whether neither an entry nor a restorable file has the path. */
-export function isUnused(state: State, group: Group, path: string): boolean {
-  return state.entries.versions(state.entries.place(group, path)).length === 0 && !entryLike(state, group, path);
+export function isPathUnused(state: State, group: Group, path: string): boolean {
+  return state.entries.versions(state.entries.place(group, path)).length === 0 && !findIgnoringCase(state, group, path);
 }
 
 /** Returns the file with this content whose path is a numbered form of `path`. @param hash in hex. */
-export function numberedWith({ entries }: State, group: Group, path: string, hash: string): Entry | undefined {
+export function findNumberedCopy({ entries }: State, group: Group, path: string, hash: string): Entry | undefined {
   const place = entries.place(group, path);
   if (!place) return undefined;
   const { before, after } = aroundNumber(place.leaf);

@@ -18,7 +18,7 @@ import { locateHolders } from '../../queries/proof-queries.ts';
 import { checkPurged } from '../../queries/purge-plan.ts';
 import { checkContents } from '../../queries/tree-queries.ts';
 import { LIMIT } from '../../storage/database.ts';
-import { isProven, release, shareWhole, unheldWith } from '../../tree/holding.ts';
+import { isEvictionProven, releaseContent, addCompleteShare, unheldWith } from '../../tree/holding.ts';
 import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { countsAsGateway } from './gateway-keys.ts';
@@ -46,13 +46,13 @@ export const spoolRules = {
       const confirmers = by.map((at) => proof.confirmers[at]);
       if (isConfined(tx.state, daemon) && !holds(tx.state, group, daemon, toHex(hash))) return index;
       if (currentAtKey(tx.state, group, daemon, toHex(hash)).some(isOnlySpooled)) return index;
-      if (!isProven(tx.state, group, daemon, toHex(hash), others, { ...proof, confirmers })) return index;
+      if (!isEvictionProven(tx.state, group, daemon, toHex(hash), others, { ...proof, confirmers })) return index;
       releaseAtKey(tx, group, daemon, toHex(hash));
       return [];
     });
     for (const hash of params.release) releaseAtKey(tx, group, daemon, toHex(hash));
     for (const hash of isConfined(tx.state, daemon) ? [] : params.hold) {
-      for (const file of unheldWith(tx.state, group, toHex(hash))) shareWhole(tx, file, daemon);
+      for (const file of unheldWith(tx.state, group, toHex(hash))) addCompleteShare(tx, file, daemon);
     }
     return { kept };
   },
@@ -65,7 +65,7 @@ export const spoolRules = {
 } satisfies Partial<Rules>;
 
 /** Throws FORBIDDEN, before any change, unless the user has a spool with this key or may open one. */
-export function requireRoomForSpool(state: State, user: User, fingerprint: string, by: keyof typeof SPOOLS_MAX): void {
+export function requireSpoolQuota(state: State, user: User, fingerprint: string, by: keyof typeof SPOOLS_MAX): void {
   if (findSpool(state, fingerprint, user.id)) return;
   requireUnusedKey(state, user, fingerprint);
   const spools = [...user.daemons.values()].filter(({ session }) => session?.gateway?.kind === 'spool');
@@ -142,7 +142,7 @@ export function handOverSpools(tx: Transaction, group: Group, { from, to }: { fr
 
 function hasQuotaForNextOwner(state: State, user: User, fingerprint: string): boolean {
   try {
-    requireRoomForSpool(state, user, fingerprint, 'visitor');
+    requireSpoolQuota(state, user, fingerprint, 'visitor');
     return true;
   } catch (error) {
     if (isMtError(error, 'FORBIDDEN')) return false;
@@ -195,7 +195,7 @@ function isSpool({ session }: Daemon): boolean {
 function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
   const sharers = [...samplesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
   for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
-    if (daemon.fingerprint === fingerprint && isSpool(daemon)) release(tx, group, daemon, hash);
+    if (daemon.fingerprint === fingerprint && isSpool(daemon)) releaseContent(tx, group, daemon, hash);
   }
 }
 
@@ -222,9 +222,9 @@ export function checkSpooled(
     ...params,
     items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
   });
-  const isTold = params.hashes.map((hash) => !isConfined(state, daemon) || holds(state, group, daemon, toHex(hash)));
+  const isDisclosed = params.hashes.map((hash) => !isConfined(state, daemon) || holds(state, group, daemon, toHex(hash)));
   const contents = params.hashes.map((hash, at) => {
-    if (!isTold[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
+    if (!isDisclosed[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
     const held = currentAtKey(state, group, daemon, toHex(hash));
     // Files that depend on the spool come first, so that the gateway proposes no eviction that would be refused.
     held.sort((a, b) => Number(isOnlySpooled(b)) - Number(isOnlySpooled(a)));
@@ -237,9 +237,9 @@ export function checkSpooled(
       paths,
     };
   });
-  const told = (items: readonly number[]): number[] => items.filter((at) => isTold[at]);
+  const disclosed = (items: readonly number[]): number[] => items.filter((at) => isDisclosed[at]);
   const computers = holders
-    .map(({ peer, items, archived_items }) => ({ peer, items: told(items), archived_items: told(archived_items) }))
+    .map(({ peer, items, archived_items }) => ({ peer, items: disclosed(items), archived_items: disclosed(archived_items) }))
     .filter(({ items, archived_items }) => items.length + archived_items.length > 0);
   return { index, contents, holders: computers, epoch: group.epoch };
 }

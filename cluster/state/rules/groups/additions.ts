@@ -3,7 +3,7 @@
 
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManager } from '../../access/guards.ts';
-import { isAccepted, requirePerson } from '../../access/people.ts';
+import { hasAcceptedGroup, requirePerson } from '../../access/people.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Role } from '../../log/types.ts';
 import { type Group, Member, type User } from '../../model/records.ts';
@@ -15,7 +15,7 @@ export const additionRules = {
     const group = requireGroup(tx.state, group_id);
     requireManager(group, author);
     const user = requirePerson(tx.state, user_id);
-    requireOutside(group, user);
+    requireNonMember(group, user);
     if (!tx.state.policy.byInvitation && !group.requests.has(user.id)) {
       throw new MtError(
         'FORBIDDEN',
@@ -36,13 +36,13 @@ export const additionRules = {
     const group = requireGroup(tx.state, group_id);
     const user = requirePerson(tx.state, user_id);
     if (group.members.get(user.id)?.role === role) return {};
-    requireOutside(group, user);
+    requireNonMember(group, user);
     addMember(tx, { group, user, role }, { author: null, isTrusted: true });
     return {};
   },
 } satisfies Partial<Rules>;
 
-export function requireOutside(group: Group, user: User): void {
+export function requireNonMember(group: Group, user: User): void {
   if (!group.members.has(user.id)) return;
   throw new MtError('ALREADY_MEMBER', `${user.id} is already a member of ${group.id}`);
 }
@@ -68,5 +68,5 @@ export function addMember(
  * be trusted from the second addition on.
  */
 function editsWith(author: User, user: User): boolean {
-  return [...user.groups].some((group) => group.members.get(author.id)?.isReader === false && isAccepted(group, user));
+  return [...user.groups].some((group) => group.members.get(author.id)?.isReader === false && hasAcceptedGroup(group, user));
 }

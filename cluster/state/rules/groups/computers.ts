@@ -7,10 +7,10 @@ import {
   noSuchComputer,
   requireComputer,
   requireGroup,
-  requireManaged,
+  requireManagedMember,
   requirePeopleRules,
 } from '../../access/guards.ts';
-import { isProtected } from '../../access/second-factor.ts';
+import { isSecondFactorRequired } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
@@ -21,8 +21,8 @@ import type { State } from '../../model/state.ts';
 import { otherManagedGroups } from '../../queries/offboarding.ts';
 import { removeFolder } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { withdrawLoginCodes } from '../accounts/login-codes.ts';
-import { endAppPasswordsOf } from '../gateway/app-passwords.ts';
+import { revokeLoginCodes } from '../accounts/login-codes.ts';
+import { revokeAppPasswordsOf } from '../gateway/app-passwords.ts';
 import { forgetGatewayKey } from '../gateway/gateway-keys.ts';
 import { suspendLinksOf } from '../gateway/links.ts';
 import { removeSharers } from './leaving.ts';
@@ -42,19 +42,19 @@ export const computerRules = {
     const { user } = tx.session().daemon;
     if (group_id === null || user_id === user.id) {
       if (user_id !== user.id) throw noSuchComputer(null);
-      return endsOnlyAppPassword(tx, user, fingerprint, null)
+      return tryRetireAsAppPassword(tx, user, fingerprint, null)
         ? {}
-        : retireOwn(tx, requireComputer(user, fingerprint, null));
+        : retireFromAccount(tx, requireComputer(user, fingerprint, null));
     }
     const group = requireGroup(tx.state, group_id);
-    const { user: member } = requireManaged(group, user, user_id);
-    if (endsOnlyAppPassword(tx, member, fingerprint, group)) return {};
+    const { user: member } = requireManagedMember(group, user, user_id);
+    if (tryRetireAsAppPassword(tx, member, fingerprint, group)) return {};
     const daemon = requireComputer(member, fingerprint, group_id);
     retire(tx, group, daemon);
     // A new login readmits the computer, so its key must not count as that login's second factor.
-    if (daemon.device !== null && isProtected(tx.state, member)) tx.state.removeDevice(daemon.device);
+    if (daemon.device !== null && isSecondFactorRequired(tx.state, member)) tx.state.removeDevice(daemon.device);
     const codes = tx.state.factors.codesOf(member).filter(({ terms }) => terms.session === daemon.session?.id);
-    withdrawLoginCodes(tx.state, codes);
+    revokeLoginCodes(tx.state, codes);
     return {
       ...withdrawGrantsOf(tx, daemon, group),
       ...otherManagedGroups(tx.state, { manager: user, user: member, group }),
@@ -64,10 +64,10 @@ export const computerRules = {
   /** Retires a computer's or gateway's key for every user. It scans all users, once per restore. */
   retire_key(tx, { fingerprint }) {
     const daemons = [...tx.state.users.values()].flatMap((user) => user.daemons.get(fingerprint) ?? []);
-    for (const daemon of daemons.sort((a, b) => compareText(a.user.id, b.user.id))) retireOwn(tx, daemon);
+    for (const daemon of daemons.sort((a, b) => compareText(a.user.id, b.user.id))) retireFromAccount(tx, daemon);
     forgetGatewayKey(tx.state, fingerprint);
     // A browser's key is derived from a gateway's, but its session does not record which, so revoke all.
-    for (const session of [...tx.state.gateway.sessionsByEnd.values()]) endSession(tx, session, 'revoked');
+    for (const session of [...tx.state.gateway.sessionsByExpiry.values()]) endSession(tx, session, 'revoked');
     return {};
   },
 
@@ -81,7 +81,7 @@ export const computerRules = {
         withCommand('List your sessions with: ', 'mt sessions'),
       );
     }
-    return retireOwn(tx, session.daemon);
+    return retireFromAccount(tx, session.daemon);
   },
 } satisfies Partial<Rules>;
 
@@ -89,7 +89,7 @@ export const computerRules = {
  * Retires a computer from all of its user's groups. It may be lost or stolen, so it is also logged out and removed from
  * the known devices (attempts.ts).
  */
-export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
+export function retireFromAccount(tx: Transaction, daemon: Daemon): ResultOf<'retire_computer'> {
   const { state } = tx;
   if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
   if (daemon.device !== null) state.removeDevice(daemon.device);
@@ -102,13 +102,13 @@ export function retireOwn(tx: Transaction, daemon: Daemon): ResultOf<'retire_com
  * Revokes the app passwords with this key, and returns true if there were any and no computer has the key. An app
  * password's creator chooses its key, so a computer may share it, and must then still be retired.
  */
-export function endsOnlyAppPassword(tx: Transaction, user: User, fingerprint: string, group: Group | null): boolean {
-  return endAppPasswordsOf(tx, user, { fingerprint }, group) > 0 && user.daemons.get(fingerprint) === undefined;
+export function tryRetireAsAppPassword(tx: Transaction, user: User, fingerprint: string, group: Group | null): boolean {
+  return revokeAppPasswordsOf(tx, user, { fingerprint }, group) > 0 && user.daemons.get(fingerprint) === undefined;
 }
 
 /** Suspends the links and revokes the app passwords created on this computer. @param group null for every group. */
 function withdrawGrantsOf(tx: Transaction, daemon: Daemon, group: Group | null): ResultOf<'retire_computer'> {
-  const ended_app_passwords = endAppPasswordsOf(tx, daemon.user, { computer: daemon.fingerprint }, group);
+  const ended_app_passwords = revokeAppPasswordsOf(tx, daemon.user, { computer: daemon.fingerprint }, group);
   return { ...suspendLinksOf(tx, daemon, group), ...(ended_app_passwords > 0 && { ended_app_passwords }) };
 }
 

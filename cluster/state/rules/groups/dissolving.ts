@@ -10,7 +10,7 @@ import type { Receipt } from '../../storage/table.ts';
 import { removeLock } from '../../tree/lock-records.ts';
 
 /** Deletes a group whose members and shares are already gone, and starts the job that erases its rows. */
-export function dissolve(state: State, group: Group): void {
+export function dissolveGroup(state: State, group: Group): void {
   const { tree } = group;
   state.tidy();
   for (const { owner, kind, metadata } of state.tallies.of({ id: group.number })) {
@@ -24,7 +24,7 @@ export function dissolve(state: State, group: Group): void {
 }
 
 /** Erases a deleted group's rows, table by table, within the budget. @returns whether none is left. */
-export function erase(state: State, tree: number): boolean {
+export function eraseGroupRows(state: State, tree: number): boolean {
   const { entries, spans, events, directories, sharerSets, tallies, revisions, purges } = state;
   /** Removes all selected rows. Returns false if the budget runs out first. */
   const drain = <T>(select: (limit: number) => T[], remove: (row: T) => void): boolean => {

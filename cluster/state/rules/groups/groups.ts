@@ -4,36 +4,28 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
-import {
-  requireGroup,
-  requireManaged,
-  requireManager,
-  requireMember,
-  requireMemberNamed,
-  requireOwner,
-  requireTreeRules,
-} from '../../access/guards.ts';
+import { requireGroup, requireManager, requireMember, requireMemberNamed, requireOwner, requireTreeRules, requireManagedMember } from '../../access/guards.ts';
 import { nextOwnerOf } from '../../access/next-owner.ts';
 import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
-import { Group, Member, Request } from '../../model/records.ts';
+import { Group, Member, JoinRequest } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
-import type { Alone } from '../../queries/copy-queries.ts';
 import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
-import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
+import { changeTree, raiseRevision, ensureTree } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
-import { endInvitation, endInvitationsInto, excludeFromInvitations, revokeRedeemed } from '../accounts/invitations.ts';
+import { excludeFromInvitations, revokeRedeemed, revokeInvitation, revokeInvitationsInto } from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
-import { endLocksOf } from '../files/locks.ts';
 import { handOverSpools } from '../gateway/spools.ts';
-import { dissolve } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
-import { chooseAtCreation, removeStoreMember } from './store.ts';
+import { removeStoreMember, initStoreChoice } from './store.ts';
+import type { SoleCopies } from '../../queries/copy-queries.ts';
+import { releaseLocksOf } from '../files/locks.ts';
+import { dissolveGroup } from './dissolving.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {
@@ -65,10 +57,10 @@ export const groupRules = {
     const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;
     state.addGroup(group);
-    if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
+    if (team) changeTree(state, ensureTree(state, group), { team, revision: tx.index });
     state.addMember(new Member(group, user, tx.index));
     tx.emit({ type: 'group_created', group_id: group.id, user_id: user.id });
-    if (team) chooseAtCreation(tx, group, store !== false);
+    if (team) initStoreChoice(tx, group, store !== false);
     setDisplayName(tx, { kind: 'group', id: group.id }, display_name ?? null);
     return {};
   },
@@ -86,7 +78,7 @@ export const groupRules = {
         `Wait until its owner, ${group.owner.id}, accepts your request.`,
       );
     }
-    tx.state.addRequest(new Request(group, user, tx.now));
+    tx.state.addRequest(new JoinRequest(group, user, tx.now));
     tx.emit({ type: 'join_requested', group_id: group.id, user_id: user.id });
     return {};
   },
@@ -126,7 +118,7 @@ export const groupRules = {
   remove_member(tx, { group_id, user_id, last_copies }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
-    const member = requireManaged(group, user, user_id);
+    const member = requireManagedMember(group, user, user_id);
     if (member.user === group.owner) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -183,7 +175,7 @@ export const groupRules = {
         `${member.user.id} already owns ${groupsPerUser} groups, and more are not allowed`,
       );
     }
-    handOver(tx, member);
+    transferOwnership(tx, member);
     return {};
   },
 } satisfies Partial<Rules>;
@@ -194,7 +186,7 @@ interface MemberParams {
 }
 
 /** Returns the pending join request, after checking that the caller manages the group. */
-function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): Request {
+function requireRequest(tx: Transaction, { group_id, user_id }: MemberParams): JoinRequest {
   const { user } = tx.session().daemon;
   const group = requireGroup(tx.state, group_id);
   requireManager(group, user);
@@ -221,17 +213,17 @@ function requireLastCopiesKnown({ state }: Transaction, { group, user }: Member,
   );
 }
 
-function isCovered(alone: Alone, known: LastCopies): boolean {
+function isCovered(alone: SoleCopies, known: LastCopies): boolean {
   if (typeof known === 'number') return alone.count <= known;
   const checksums = new Set(known);
   return alone.count <= known.length && [...alone.files('')].every(({ path }) => checksums.has(pathChecksum(path)));
 }
 
 /** Makes another member the group's owner. */
-export function handOver(tx: Transaction, member: Member, { keepsInvitations = false } = {}): void {
+export function transferOwnership(tx: Transaction, member: Member, { keepsInvitations = false } = {}): void {
   const { group } = member;
   const previous = group.owner;
-  if (!keepsInvitations) endInvitationsInto(tx, group, previous);
+  if (!keepsInvitations) revokeInvitationsInto(tx, group, previous);
   setRole(tx, member, 'member');
   tx.state.setOwner(group, member.user);
   raiseRevision(tx.state, group);
@@ -249,8 +241,8 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   const { state } = tx;
   const { group, user } = member;
   if (group.members.size === 1) removeStoreMember(tx, group);
-  endInvitationsInto(tx, group, user);
-  endLocksOf(tx, group, user);
+  revokeInvitationsInto(tx, group, user);
+  releaseLocksOf(tx, group, user);
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
@@ -261,9 +253,9 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   else endShares(tx, group, user);
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
-    for (const invitation of invitationsInto(state, group)) endInvitation(tx, invitation);
+    for (const invitation of invitationsInto(state, group)) revokeInvitation(tx, invitation);
     if (hasOldRules(state)) dropAllFiles(tx, group);
-    dissolve(state, group);
+    dissolveGroup(state, group);
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
     setRole(tx, group.members.get(nextOwner.id)!, 'member');

@@ -35,7 +35,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
 };
 
 /** Adds a command's events to their groups' histories. */
-export function rememberEvents({ state, events, by, causes }: Transaction, command: Command): void {
+export function recordHistoryEvents({ state, events, by, causes }: Transaction, command: Command): void {
   if (state.version < RULES_SINCE.fileVersions || events.length === 0) return;
   // Attribute the effects of removing an account to its user, as if the user had left.
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;

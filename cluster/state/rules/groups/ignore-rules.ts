@@ -6,7 +6,7 @@ import type { Rules } from '../../access/transaction.ts';
 import { IGNORE_RULES_LENGTH_MAX } from '../../base/limits.ts';
 import type { State } from '../../model/state.ts';
 import { IgnoreRule } from '../../model/tree-records.ts';
-import { raiseRevision, treeOf } from '../../tree/tree.ts';
+import { raiseRevision, ensureTree } from '../../tree/tree.ts';
 
 export const ignoreRules = {
   /** Adds and removes rules. Later rules override earlier ones, so adding an existing rule moves it to the end. */
@@ -32,7 +32,7 @@ export const ignoreRules = {
       );
     }
     if (after.join('\n') === before.join('\n')) return {};
-    const tree = treeOf(state, group);
+    const tree = ensureTree(state, group);
     for (const rule of tree.rules.splice(0)) state.records.delete(rule);
     for (const [position, pattern] of after.entries()) addIgnoreRule(state, new IgnoreRule(tree, position, pattern));
     raiseRevision(state, group);

@@ -9,7 +9,7 @@ import type { Entry, File } from '../../model/entry.ts';
 import { type Job, type JobKey, startJob } from '../../model/jobs.ts';
 import type { Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { bequeathAtOnce } from '../../old-rules/leaving.ts';
+import { reassignEntriesAtOnce } from '../../old-rules/leaving.ts';
 import { LIMIT, storedName } from '../../storage/database.ts';
 import { hasHoldJob } from '../../tree/holding-jobs.ts';
 import { forgetLost } from '../../tree/versions.ts';
@@ -101,12 +101,12 @@ function isHeldAfterAll(tx: Transaction, file: File): boolean {
  */
 export function closeAccount(tx: Transaction, user: User): void {
   const { state } = tx;
-  if (hasOldRules(state)) bequeathAtOnce(state, user);
+  if (hasOldRules(state)) reassignEntriesAtOnce(state, user);
   state.setPassword(user, { ...user.password, hash: '0'.repeat(user.password.hash.length), version: tx.index });
   startJob(state, closingOf(user));
 }
 
-export function isClosing(state: State, user: User): boolean {
+export function isAccountClosing(state: State, user: User): boolean {
   return state.jobs.byKey.has(closingOf(user));
 }
 
@@ -122,11 +122,11 @@ type Position = [group: string, isRetired: boolean, age: number, dir: number, na
  * account.
  * @returns whether the job is done.
  */
-export function bequeath(tx: Transaction, job: Job): boolean {
+export function reassignEntries(tx: Transaction, job: Job): boolean {
   const { state } = tx;
   const user = state.users.get(job.subject)!;
   let position = job.position<Position>(['', false, 0, 0, '']);
-  while (user.metadataBytes > 0 && state.budget > 0) position = bequeathSome(state, user, position);
+  while (user.metadataBytes > 0 && state.budget > 0) position = reassignBatch(state, user, position);
   job.setPosition(position);
   if (user.metadataBytes > 0) return false;
   state.removeUser(user);
@@ -138,7 +138,7 @@ export function bequeath(tx: Transaction, job: Job): boolean {
  * Reassigns one batch of entries, and returns the next position. Members may move files meanwhile, so the scan wraps
  * around until none is left.
  */
-function bequeathSome(state: State, user: User, [id, isRetired, age, dir, name]: Position): Position {
+function reassignBatch(state: State, user: User, [id, isRetired, age, dir, name]: Position): Position {
   const group = state.groups.get(id);
   state.settle();
   state.budget--;

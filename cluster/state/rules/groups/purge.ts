@@ -5,24 +5,24 @@ import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
 import type { KeptContent } from '../../../../codec/tracker/purge-rpc.ts';
 import { requireSession } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
-import { pastMarkOf } from '../../base/past-contents.ts';
+import { pastPrefixOf } from '../../base/past-contents.ts';
 import type { Actor, Payloads } from '../../log/types.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { planPurge, twinOutside } from '../../queries/purge-plan.ts';
-import { membersGroup } from '../../queries/queries.ts';
-import { changeTree, treeOf } from '../../tree/tree.ts';
-import { placeOf } from '../../tree/versions.ts';
-import { memberOf } from '../files/files.ts';
-import { endPurgedLinks } from '../gateway/links.ts';
+import { planPurge, findContentOutside } from '../../queries/purge-plan.ts';
+import { requireGroupAsMember } from '../../queries/queries.ts';
+import { changeTree, ensureTree } from '../../tree/tree.ts';
+import { eventFileFields } from '../../tree/versions.ts';
+import { requireCallerInGroup } from '../files/files.ts';
+import { revokePurgedLinks } from '../gateway/links.ts';
 
 export const purgeRules = {
   purge(tx, payload) {
     const { state } = tx;
-    const { daemon, group } = memberOf(tx, payload.group_id);
+    const { daemon, group } = requireCallerInGroup(tx, payload.group_id);
     const { places, files, versions, next } = planPurge(state, group, daemon.user, payload);
-    changeTree(state, treeOf(state, group), { revision: tx.index, purged: tx.index });
+    changeTree(state, ensureTree(state, group), { revision: tx.index, purged: tx.index });
     state.purges.add(group, '', payload.path);
     for (const place of places) {
       for (const { hash, path } of place.contents) state.purges.add(group, hash, path);
@@ -32,10 +32,10 @@ export const purgeRules = {
     // A new epoch invalidates the tickets for the purged contents.
     state.setEpoch(group, tx.index);
     const name = fileNameOfPath(payload.path);
-    const about = { ...placeOf({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
+    const about = { ...eventFileFields({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
     if (payload.from === null) tx.emit({ type: 'path_purged', ...about });
     tx.emit({ type: 'contents_purged', group_id: group.id });
-    endPurgedLinks(
+    revokePurgedLinks(
       tx,
       group,
       payload.path,
@@ -46,11 +46,11 @@ export const purgeRules = {
 } satisfies Partial<Rules>;
 
 export function previewPurge(state: State, actor: Actor, params: Payloads['purge']) {
-  const group = membersGroup(state, actor, params.group_id);
+  const group = requireGroupAsMember(state, actor, params.group_id);
   const { places, files, versions, next } = planPurge(state, group, requireSession(state, actor).daemon.user, params);
   const kept = places.flatMap(({ path, contents }): KeptContent[] => {
-    const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastMarkOf(hash) ? [] : hash)));
-    const twins = [...hashes].flatMap((hash) => twinOutside(state, group, hash, params.path) ?? []);
+    const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastPrefixOf(hash) ? [] : hash)));
+    const twins = [...hashes].flatMap((hash) => findContentOutside(state, group, hash, params.path) ?? []);
     // An empty file reveals nothing.
     const others = twins.filter(({ content }) => content.size > 0).sort((a, b) => b.retired - a.retired);
     return [

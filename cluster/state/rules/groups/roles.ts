@@ -1,13 +1,13 @@
 // The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
 // Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner, an admin or an operator.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
-import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
+import { requireGroup, requireManagedMember, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Payloads, Role } from '../../log/types.ts';
 import type { Member } from '../../model/records.ts';
 import { raiseRevision } from '../../tree/tree.ts';
-import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
-import { endLocksOf } from '../files/locks.ts';
+import { revokeInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { releaseLocksOf } from '../files/locks.ts';
 
 export const roleRules = {
   change_role(tx, payload) {
@@ -26,7 +26,7 @@ export const roleRules = {
 function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin'], role: Role): void {
   const { user } = tx.session().daemon;
   const group = requireGroup(tx.state, group_id);
-  const member = requireManaged(group, user, user_id);
+  const member = requireManagedMember(group, user, user_id);
   if (member.user === group.owner) {
     throw new MtError(
       'INVALID_ARGUMENT',
@@ -43,7 +43,7 @@ function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin
  */
 export function giveRole(tx: Transaction, member: Member, role: Role): void {
   const { group } = member;
-  if (role !== 'admin') endInvitationsInto(tx, group, member.user);
+  if (role !== 'admin') revokeInvitationsInto(tx, group, member.user);
   excludeFromInvitations(tx.state, group, member.user);
   setRole(tx, member, role);
 }
@@ -53,7 +53,7 @@ export function setRole(tx: Transaction, member: Member, role: Role): void {
   const { group, user } = member;
   tx.state.records.update(member);
   member.role = role;
-  if (member.isReader) endLocksOf(tx, group, user);
+  if (member.isReader) releaseLocksOf(tx, group, user);
   raiseRevision(tx.state, group);
   tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role });
 }

@@ -16,11 +16,11 @@ import { type Group, Member, Session, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { StoreAccount, StoreChoice } from '../../model/store-records.ts';
 import { storeCopiesIn } from '../../queries/computer-queries.ts';
-import { storedOf } from '../../queries/store-queries.ts';
-import { receives } from '../../tree/folders.ts';
+import { storeStatusOf } from '../../queries/store-queries.ts';
+import { isReceivingMode } from '../../tree/folders.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { endKeeping } from '../files/keeping.ts';
-import { retireOwn } from './computers.ts';
+import { retireFromAccount } from './computers.ts';
 import { removeSharers } from './leaving.ts';
 
 /** The most files that an error names as held only by the store. */
@@ -55,7 +55,7 @@ export const storeRules = {
     account.secretHash = '';
     const previous = state.sessionsByFingerprint.get(fingerprint);
     if (previous) endSession(tx, previous, previous.daemon.user === user ? 'renewed' : 'replaced');
-    for (const other of [...user.daemons.values()]) if (other.fingerprint !== fingerprint) retireOwn(tx, other);
+    for (const other of [...user.daemons.values()]) if (other.fingerprint !== fingerprint) retireFromAccount(tx, other);
     state.addSession(new Session(id, state.daemonOf(user, fingerprint), tx.now, address.host, address.port, tx.index));
     tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
     tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
@@ -67,7 +67,7 @@ export const storeRules = {
     const user = tx.state.store?.user;
     if (user === undefined) return {};
     if (!force) requireOtherCopies(tx.state, user.groups);
-    for (const daemon of [...user.daemons.values()]) retireOwn(tx, daemon);
+    for (const daemon of [...user.daemons.values()]) retireFromAccount(tx, daemon);
     return {};
   },
 
@@ -79,12 +79,12 @@ export const storeRules = {
     requireOwner(group, daemon.user);
     requireTeam(group);
     if (!on && !force) requireOtherCopies(state, [group]);
-    telling(tx, group, () => {
+    withStoringEvent(tx, group, () => {
       choiceToChange(state, group).isDeclined = !on;
       if (!on) removeStoreMember(tx, group);
       else if (group.storeChoice!.isAdmitted || state.policy.byInvitation) addStoreMember(tx, group);
     });
-    return { stored: storedOf(state, group)! };
+    return { stored: storeStatusOf(state, group)! };
   },
 
   admit_group(tx, { group_id }) {
@@ -98,7 +98,7 @@ export const storeRules = {
       const advice = withCommand('Stop the server, and give it one: ', 'mt server start --store DIR');
       throw new MtError('NEEDS_ATTENTION', 'The server has no store', advice);
     }
-    telling(tx, group, () => addStoreMember(tx, group));
+    withStoringEvent(tx, group, () => addStoreMember(tx, group));
     return {};
   },
 } satisfies Partial<Rules>;
@@ -107,7 +107,7 @@ export const storeRules = {
  * Adds the store to a new team group, or records the opt-out. With neither a store nor an opt-out it changes nothing,
  * as under earlier rules.
  */
-export function chooseAtCreation(tx: Transaction, group: Group, isWanted: boolean): void {
+export function initStoreChoice(tx: Transaction, group: Group, isWanted: boolean): void {
   if (!isWanted) choiceToChange(tx.state, group).isDeclined = true;
   else if (tx.state.policy.byInvitation) addStoreMember(tx, group);
 }
@@ -150,7 +150,7 @@ function addAccount(tx: Transaction, beside: string): StoreAccount {
   state.addStore(account);
   if (!state.policy.byInvitation) return account;
   const folders = [...state.users.values()].flatMap(({ daemons }) => daemons.get(beside)?.folders ?? []);
-  const received = new Set(folders.filter(({ mode }) => receives(mode)).map(({ group }) => group));
+  const received = new Set(folders.filter(({ mode }) => isReceivingMode(mode)).map(({ group }) => group));
   for (const group of state.groupsInOrder.values())
     if (group.tree?.team && !group.storeChoice?.isDeclined && !received.has(group)) addStoreMember(tx, group);
   return account;
@@ -183,10 +183,10 @@ function choiceToChange(state: State, group: Group): StoreChoice {
 }
 
 /** Runs `change`, and emits `storing_changed` if it had an effect. */
-function telling(tx: Transaction, group: Group, change: () => void): void {
-  const before = storedOf(tx.state, group);
+function withStoringEvent(tx: Transaction, group: Group, change: () => void): void {
+  const before = storeStatusOf(tx.state, group);
   change();
-  const stored = storedOf(tx.state, group)!;
+  const stored = storeStatusOf(tx.state, group)!;
   if (stored !== before) tx.emit({ type: 'storing_changed', group_id: group.id, stored });
 }
 

@@ -5,8 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
 import { hasContent, type TreeView } from '../../core/entries.ts';
-import { followed } from '../../core/followed-selection.ts';
-import { anchorPathsOf, type OwnSelection, withFreedFile, withoutDeleted } from '../../core/selection.ts';
+import { selectionAfterMoves } from '../../core/followed-selection.ts';
+import { anchorPathsOf, type StoredSelection, withFreedFile, withoutDeleted } from '../../core/selection.ts';
 import { isStored } from '../database/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -64,7 +64,7 @@ export function followAnchors({ db, trees, record }: Workspace): void {
   const anchored = new Set(anchors.map(([, { from }]) => from));
   // A file that was freed before it was published has no anchor.
   const isDeleted = (path: string): boolean => (anchored.has(path) ? !places.has(path) : !isStored(trees.get(path)));
-  let selection = withAwaitedReviewed(followed(withoutDeleted(record.selection, isDeleted), places), trees);
+  let selection = withAwaitedReviewed(selectionAfterMoves(withoutDeleted(record.selection, isDeleted), places), trees);
   for (const [, { to, content }] of restored)
     if (trees.get(to).remote?.content === content) selection = withFreedFile(selection, to);
   if (!isDeepStrictEqual(selection, record.selection)) db.progress.selection = selection;
@@ -74,7 +74,7 @@ export function followAnchors({ db, trees, record }: Workspace): void {
  * Frees the awaited files that have returned. An awaited file might never be republished, so its path is selected while
  * the group has no file there.
  */
-function withAwaitedReviewed({ awaited = [], ...before }: OwnSelection, trees: TreeView): OwnSelection {
+function withAwaitedReviewed({ awaited = [], ...before }: StoredSelection, trees: TreeView): StoredSelection {
   const lost = new Set(awaited.flatMap(({ path }) => (hasContent(trees.get(path).remote) ? [] : path)));
   let selection = withoutDeleted(before, (path) => lost.has(path));
   for (const { path, content } of awaited)

@@ -4,9 +4,9 @@
 
 import { printable } from '../../../../codec/ids.ts';
 import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
-import { heldBy } from '../../core/copies.ts';
+import { heldContentOf } from '../../core/copies.ts';
 import { assumedRemote, lastingMarks } from '../../core/entries.ts';
-import { UNJUDGED } from '../../core/states.ts';
+import { UNRECONCILED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
 import type { Holdings } from '../archive/holdings.ts';
@@ -204,7 +204,7 @@ export class Committer {
   #claims(limit = BATCH_ITEMS_MAX): Claims {
     const { contents, trees, db } = this.#space;
     const claims = this.#mayClaim() ? contents.claims(limit) : [];
-    const inRows = trees.surelyHeld(db.progress.isWithdrawn ? [] : claims);
+    const inRows = trees.knownHeld(db.progress.isWithdrawn ? [] : claims);
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) =>
       inRows.has(hash) || this.#holds(hash) ? 'held' : 'lacking',
     );
@@ -212,7 +212,7 @@ export class Committer {
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
       trees.withholds(hash) ? 'withheld' : 'gone',
     );
-    const isWithheld = this.#isJudged() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
+    const isWithheld = this.#isReconciled() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
     const isGone = gone.length > 0 && !db.progress.isWithdrawn;
     return { held, released: gone.length > 0 ? gone : withheld, isWithheld, isGone };
   }
@@ -225,7 +225,7 @@ export class Committer {
     const { contents, trees } = this.#space;
     const hashes = [...held, ...released];
     contents.unclaim(hashes);
-    const inRows = trees.surelyHeld(held);
+    const inRows = trees.knownHeld(held);
     const haveManifests = contents.setClaimed([...inRows], true);
     for (const [index, hash] of hashes.entries()) {
       if (haveManifests && inRows.has(hash)) continue;
@@ -242,7 +242,7 @@ export class Committer {
   #recordPut(put: ReadonlySet<string>, effects: readonly Effect[]): void {
     if (put.size === 0) return;
     const { contents, trees } = this.#space;
-    const held = new Set(effects.map(({ path }) => heldBy(trees.get(path))));
+    const held = new Set(effects.map(({ path }) => heldContentOf(trees.get(path))));
     const haveManifests = contents.setClaimed([...put], true);
     for (const hash of put) if (!haveManifests || !held.has(hash)) contents.claim(hash);
   }
@@ -257,16 +257,16 @@ export class Committer {
   }
 
   #mayRelease(): boolean {
-    return this.#space.db.progress.isWithdrawn === true || this.#isJudged();
+    return this.#space.db.progress.isWithdrawn === true || this.#isReconciled();
   }
 
   /**
    * Reports whether every row is scanned, reconciled and published. Until then nothing is released, since any row may
    * have the content.
    */
-  #isJudged(): boolean {
+  #isReconciled(): boolean {
     const { trees, db } = this.#space;
-    return db.progress.firstScan === null && !UNJUDGED.some((state) => trees.has(state));
+    return db.progress.firstScan === null && !UNRECONCILED.some((state) => trees.has(state));
   }
 
   /** Reports whether claims may be sent. A failed folder has no current knowledge of its files. */

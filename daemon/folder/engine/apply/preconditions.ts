@@ -1,6 +1,6 @@
 // Checks, immediately before a step, that the disk is still as the reconciler saw it.
 
-import { isBelow, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
@@ -94,7 +94,7 @@ export class Preconditions {
   #isListed(path: string, stat: Stat | null): boolean {
     const { disk } = this.#space;
     const parent = parentOf(path);
-    const name = lastName(path);
+    const name = leafName(path);
     const directory = this.#space.diskPath(parent);
     const isPlain = name.normalize('NFD') === name;
     if (!stat && isPlain) return false;

@@ -33,7 +33,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
 import { adoptMove } from './rebase.ts';
-import { contentsOf, formerMembers } from './unpacking.ts';
+import { unpackedCountsOf, formerMembers } from './unpacking.ts';
 
 interface Queued {
   /** The rows that wait for the step; the first is the one that was reconciled. */
@@ -159,7 +159,7 @@ export class Publisher {
       case 'mkdir': {
         const unpacked = isUnpacking(row) && {
           former: formerMembers(this.#space, row),
-          contents: contentsOf(this.#space, row),
+          contents: unpackedCountsOf(this.#space, row),
         };
         return {
           paths,

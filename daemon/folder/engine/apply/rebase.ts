@@ -38,7 +38,7 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
     const { path, local, marks: own } = trees.get(to + row.path.slice(from.length));
     // The base of a file that a stopped one has displaced does not bring that one's mark.
     const withheld = local && isSameFile(row.base.local, local) ? undefined : own.withheld;
-    const marks = { ...own, withheld, ...entryMarks(row.marks), ...doubtOf(row) };
+    const marks = { ...own, withheld, ...entryMarks(row.marks), ...unverifiedMarksOf(row) };
     // The scanner has already marked an entry that arrived at a deselected path. Elsewhere the selection may still
     // follow the move.
     if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
@@ -50,7 +50,7 @@ function rebase({ trees, record }: Workspace, from: string, to: string, clearsRe
  * Returns the marks to carry along if the group may have lost the base's file. Without them, the loss would look like a
  * member's deletion or edit at the new path.
  */
-function doubtOf({ base, remote, marks: { unverified, listedAtMs, wasMissing } }: Row): Marks | undefined {
+function unverifiedMarksOf({ base, remote, marks: { unverified, listedAtMs, wasMissing } }: Row): Marks | undefined {
   const mayBeLost = unverified && base!.local.kind === 'file' && !isSame(remote, base!.local);
   return mayBeLost ? { unverified, listedAtMs, wasMissing } : undefined;
 }

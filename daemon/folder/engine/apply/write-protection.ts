@@ -1,6 +1,6 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
 // bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
@@ -61,7 +61,7 @@ export class WriteProtection {
   }
 
   /** Runs a step with the file writable: Windows replaces no read-only file, and neither archived files nor conflict copies are locked. */
-  lifted(path: string, step: () => void): void {
+  withWritable(path: string, step: () => void): void {
     const file = this.#space.db.progress.protected?.find((other) => other.path === path);
     if (!file) return step();
     const isRestored = this.#restore(path, file) && this.#stat(path)?.inode === file.inode;
@@ -220,7 +220,7 @@ export class WriteProtection {
       if (stat?.kind !== 'file') return null;
       // On a disk that ignores case, another file may be found under the name.
       const directory = parentOf(diskPath);
-      const name = lastName(diskPath);
+      const name = leafName(diskPath);
       return !needsListing(disk, directory, name) || disk.list(directory).includes(name) ? stat : null;
     } catch (error) {
       if (!isErrno(error)) throw error;

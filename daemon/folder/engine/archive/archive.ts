@@ -4,21 +4,21 @@
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { MtError } from '../../../../codec/errors.ts';
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import { conflictName } from '../../../base/system/conflict-name.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { assumedRemote, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
-import { unconfirmed } from '../../core/reconcile.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { membersOf } from '../bundles/contents.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
-import type { Archived, ArchiveFate } from '../database/archive-store.ts';
+import type { ArchivedFile, ArchiveDisposition } from '../database/archive-store.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import { confirmImported } from '../scan/imported.ts';
-import { unreadable } from '../scan/observer.ts';
+import { unreadableEntry } from '../scan/observer.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -55,7 +55,7 @@ export class Archive {
     this.#bundles = bundles;
   }
 
-  diskPathOf({ name }: Pick<Archived, 'name'>): string {
+  diskPathOf({ name }: Pick<ArchivedFile, 'name'>): string {
     return join(this.#space.archiveDirectory, name);
   }
 
@@ -64,8 +64,8 @@ export class Archive {
    * each failed attempt costs two log entries.
    * @throws MtError
    */
-  requireRoom(stat: Stat | null): void {
-    if (hasOtherNames(stat) && this.#space.disk.space().freeBytes < stat!.size)
+  requireSpace(stat: Stat | null): void {
+    if (hasOtherHardLinks(stat) && this.#space.disk.space().freeBytes < stat!.size)
       throw new MtError(
         'DISK_FULL',
         'It has other hard links, and the disk has no room to archive a copy',
@@ -74,18 +74,18 @@ export class Archive {
   }
 
   /** Moves the row's file or bundle into the archive. @param stat of the entry, taken just now. */
-  take(row: Row, stat: Stat | null, fate?: ArchiveFate, name = newName(row.local!)): void {
+  take(row: Row, stat: Stat | null, disposition?: ArchiveDisposition, name = newArchiveName(row.local!)): void {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const archived = this.diskPathOf({ name });
-    if (hasOtherNames(stat)) {
+    if (hasOtherHardLinks(stat)) {
       disk.copy(diskPath, archived);
       disk.unlink(diskPath);
     } else disk.rename(diskPath, archived);
     this.#add(
       name,
       row.local!.kind === 'bundle' ? { ...row, local: this.#unlinkMembers(archived, row.local!) } : row,
-      fate,
+      disposition,
     );
   }
 
@@ -105,16 +105,16 @@ export class Archive {
   }
 
   /** Adds a copy of one file of an archived bundle. @throws NodeJS.ErrnoException */
-  extract(bundle: Archived, inner: string, hash: string): void {
+  extract(bundle: ArchivedFile, inner: string, hash: string): void {
     const { disk, stagingDirectory } = this.#space;
     const staged = join(stagingDirectory, '0');
-    const name = newName({ ...NO_LOCAL, content: hash });
+    const name = newArchiveName({ ...NO_LOCAL, content: hash });
     // A partial copy in the archive would be mistaken for an edited file. The next start deletes a staged one.
     disk.removeTree(staged);
     disk.copy(join(this.diskPathOf(bundle), inner), staged);
     disk.rename(staged, this.diskPathOf({ name }));
     const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
-    this.#add(name, { path: join(bundle.path, inner), local, marks: {} }, bundle.fate);
+    this.#add(name, { path: join(bundle.path, inner), local, marks: {} }, bundle.disposition);
   }
 
   /**
@@ -126,11 +126,11 @@ export class Archive {
     const linkedIn = (path: string): string[] => {
       const stat = disk.stat(path);
       if (stat?.kind === 'directory') return disk.list(path).flatMap((name) => linkedIn(join(path, name)));
-      return hasOtherNames(stat) ? [path] : [];
+      return hasOtherHardLinks(stat) ? [path] : [];
     };
     const linked = linkedIn(root);
     if (linked.length === 0 || bundleStamp(disk, root) !== bundle.mtime) return bundle;
-    const copy = join(this.#space.stagingDirectory, newName(bundle));
+    const copy = join(this.#space.stagingDirectory, newArchiveName(bundle));
     for (const path of linked) {
       disk.copy(path, copy);
       disk.rename(copy, path);
@@ -139,15 +139,15 @@ export class Archive {
   }
 
   /** Archives the row's file and renames `successor` over it, so that readers always find one of the two. */
-  replace(row: Row, successor: string, fate?: ArchiveFate): void {
+  replace(row: Row, successor: string, disposition?: ArchiveDisposition): void {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
-    const name = newName(row.local!);
+    const name = newArchiveName(row.local!);
     const archived = this.diskPathOf({ name });
     const stat = disk.stat(diskPath);
-    if (hasOtherNames(stat)) disk.copy(diskPath, archived);
+    if (hasOtherHardLinks(stat)) disk.copy(diskPath, archived);
     else if (!disk.hardLink(diskPath, archived)) {
-      this.take(row, stat, fate);
+      this.take(row, stat, disposition);
       disk.rename(successor, diskPath);
       return;
     }
@@ -158,12 +158,12 @@ export class Archive {
       disk.unlink(archived);
       throw error;
     }
-    this.#add(name, row, fate);
+    this.#add(name, row, disposition);
   }
 
   /** Adds a verified staged file as an earlier version of `path`. */
   adopt(staged: string, path: string, local: Local): void {
-    const name = newName(local);
+    const name = newArchiveName(local);
     this.#space.disk.rename(staged, this.diskPathOf({ name }));
     this.#add(name, { path, local, marks: {} });
     this.#space.contents.claim(local.content);
@@ -172,7 +172,7 @@ export class Archive {
   /** Adds a staged file that was hashed just now and that no other program knows. @returns its name in the archive. */
   adoptHashed(staged: string, path: string, hash: string): string {
     const { disk, archived } = this.#space;
-    const name = newName({ ...NO_LOCAL, content: hash });
+    const name = newArchiveName({ ...NO_LOCAL, content: hash });
     disk.rename(staged, this.diskPathOf({ name }));
     const local = fileEntry(disk.stat(this.diskPathOf({ name }))!, hash);
     this.#add(name, { path, local, marks: {} });
@@ -193,7 +193,7 @@ export class Archive {
   }
 
   /** Compares stamps, and marks the files that differ or cannot be read for `verify`. @returns whether all are unchanged. */
-  check(files: readonly Archived[]): boolean {
+  check(files: readonly ArchivedFile[]): boolean {
     const changed = files.filter((file) => !orNull(() => this.#isUnchanged(file)));
     for (const file of changed) this.#space.archived.put({ ...file, isVerified: false });
     return changed.length === 0;
@@ -247,7 +247,7 @@ export class Archive {
     const { trees, disk } = this.#space;
     const rows = trees.holding(hash);
     // The directory that has its name now may be the one that the crashed run made, whose missing files nobody deleted.
-    for (const { path, base } of rows) trees.update(path, { base: unconfirmed(base!), state: 'dirty' });
+    for (const { path, base } of rows) trees.update(path, { base: unconfirmedBase(base!), state: 'dirty' });
     const origin = rows.find(({ base }) => base!.local.inode === inode);
     if (origin && this.#rescueExtras(name, origin)) return;
     const stamp = { inode, mtime: bundleStamp(disk, this.diskPathOf({ name })), size: rows[0]?.base?.local.size ?? 0 };
@@ -287,12 +287,12 @@ export class Archive {
     return linkCount > 1 && trees.withInode(inode).some(isAt);
   }
 
-  #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, fate?: ArchiveFate): void {
+  #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, disposition?: ArchiveDisposition): void {
     const space = this.#space;
     this.addedCount++;
     space.purgeBacklog.onArchived(name);
     space.relyOn(this.diskPathOf({ name }));
-    const kept = fate ?? (marks.outdated ? 'unreceived' : 'retired');
+    const kept = disposition ?? (marks.outdated ? 'unreceived' : 'retired');
     this.growth.count++;
     this.growth.bytes += local?.size ?? 0;
     this.growth.hasOdd ||= kept !== 'retired';
@@ -302,11 +302,11 @@ export class Archive {
       local: local!,
       archivedAtMs: space.clock.wallMs(),
       isVerified: false,
-      fate: kept,
+      disposition: kept,
     });
   }
 
-  #isUnchanged(file: Archived): boolean {
+  #isUnchanged(file: ArchivedFile): boolean {
     const { disk } = this.#space;
     const diskPath = this.diskPathOf(file);
     if (file.local.kind === 'bundle') return bundleStamp(disk, diskPath) === file.local.mtime;
@@ -317,7 +317,7 @@ export class Archive {
    * Hashes one archived file, and returns it to the folder if it has changed.
    * @returns false if the file stays unverified for now.
    */
-  verifyOne(file: Archived): boolean {
+  verifyOne(file: ArchivedFile): boolean {
     const { disk, archived, contents } = this.#space;
     try {
       const stat = disk.stat(this.diskPathOf(file));
@@ -341,13 +341,13 @@ export class Archive {
           contents.put(found.hash, found.manifest);
         }
       }
-      if (!local) this.#giveBack(file);
+      if (!local) this.#returnToFolder(file);
       else archived.setVerified(file, local);
-      if (local && file.fate === 'evicted') this.#onEvictedVerified(local.content);
+      if (local && file.disposition === 'evicted') this.#onEvictedVerified(local.content);
       if (local && isRecovered(file)) this.recoveredCount++;
       return true;
     } catch (error) {
-      unreadable(error);
+      unreadableEntry(error);
       return false;
     }
   }
@@ -361,19 +361,19 @@ export class Archive {
     this.evictedCount++;
   }
 
-  #giveBack(file: Archived): void {
+  #returnToFolder(file: ArchivedFile): void {
     const space = this.#space;
     const { trees, disk } = space;
     const parent = parentOf(file.path);
     const isThere =
       parent === '' || (trees.get(parent).local?.kind === 'directory' && disk.stat(space.diskPath(parent)));
-    const path = freeConflictName(space, isThere ? file.path : lastName(file.path));
+    const path = freeConflictName(space, isThere ? file.path : leafName(file.path));
     disk.rename(this.diskPathOf(file), space.diskPath(path));
     space.relyOn(space.diskPath(path));
     space.archived.delete(file);
     if (space.policy.ignoredBy(file.path, file.local.kind === 'bundle')) space.exclusions.onMoved(file.path, path);
     // With the base of a bundle that the group has replaced, only the changed files stay in the copy.
-    const isReplacedBundle = file.local.kind === 'bundle' && file.fate === 'retired';
+    const isReplacedBundle = file.local.kind === 'bundle' && file.disposition === 'retired';
     const base = isReplacedBundle ? { local: file.local, remote: assumedRemote(file.local) } : null;
     trees.update(path, { base, local: NO_LOCAL, state: 'dirty' });
     this.#scanner.request(path, true);
@@ -382,7 +382,7 @@ export class Archive {
 }
 
 /** Reports whether the file was found in the archive, and its path is not known. */
-export function isRecovered({ path }: Archived): boolean {
+export function isRecovered({ path }: ArchivedFile): boolean {
   return path === UNKNOWN_PATH;
 }
 
@@ -390,7 +390,7 @@ export function isRecovered({ path }: Archived): boolean {
  * Reports whether a file has other hard links. Such a file is archived as a copy, or an edit under its other name would
  * change the archived version.
  */
-function hasOtherNames(stat: Stat | null): boolean {
+function hasOtherHardLinks(stat: Stat | null): boolean {
   return stat?.kind === 'file' && stat.linkCount > 1;
 }
 
@@ -402,7 +402,7 @@ export function freeConflictName(space: Workspace, path: string, userId?: string
   });
 }
 
-export function newName({ content }: Local): string {
+export function newArchiveName({ content }: Local): string {
   // Unlike `randomBytes`, this uses buffered entropy.
   return `${content}-${randomUUID().slice(0, 8)}`;
 }

@@ -1,9 +1,9 @@
 // The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes. It adds what the
 // disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a reason.
 import { isErrno } from '../../../base/system/disk-error.ts';
-import type { DestroyReason, Standing } from '../../core/retention.ts';
+import type { DestroyReason, RetentionStatus } from '../../core/retention.ts';
 import { destroyReason } from '../../core/retention.ts';
-import type { Archived } from '../database/archive-store.ts';
+import type { ArchivedFile } from '../database/archive-store.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
@@ -18,9 +18,9 @@ export class Destroyer {
 
   /**
    * Returns the reason for deletion that would hold if the file were unchanged and closed. It does no I/O.
-   * @param nowMs `clock.surelyMs()`
+   * @param nowMs `clock.lowerBoundMs()`
    */
-  wouldDestroy(file: Archived, standing: Standing, nowMs: number): DestroyReason | null {
+  wouldDestroy(file: ArchivedFile, standing: RetentionStatus, nowMs: number): DestroyReason | null {
     return destroyReason({ ...file, ...standing, handle: null }, nowMs);
   }
 
@@ -28,7 +28,7 @@ export class Destroyer {
    * Deletes an archived file if the retention rules give a reason. Call `space.inUse.reset` after a pause.
    * @returns null if the file stays.
    */
-  destroy({ name }: Archived, standing: Standing): DestroyReason | null {
+  destroy({ name }: ArchivedFile, standing: RetentionStatus): DestroyReason | null {
     const { archived, disk, inUse, clock, db } = this.#space;
     const file = archived.get(name);
     if (!file) return null;
@@ -36,7 +36,7 @@ export class Destroyer {
     try {
       const handle = inUse.handleOf(diskPath);
       const isVerified = file.isVerified && this.#archive.check([file]);
-      const reason = destroyReason({ ...file, ...standing, isVerified, handle }, clock.surelyMs());
+      const reason = destroyReason({ ...file, ...standing, isVerified, handle }, clock.lowerBoundMs());
       if (reason === null) return null;
       if (file.local.kind === 'file') disk.unlink(diskPath);
       else disk.removeTree(diskPath);

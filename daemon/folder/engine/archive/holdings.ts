@@ -1,8 +1,8 @@
 // Finds a content by its hash among a folder's files and in its archive.
 
 import { join } from '../../../../codec/group-path.ts';
-import type { Claim } from '../../../storage/local-content/holder.ts';
-import { heldBy, isOfferedChange } from '../../core/copies.ts';
+import type { CopyClaim } from '../../../storage/local-content/holder.ts';
+import { heldContentOf, isOfferedChange } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
 import { successorsOf } from '../../core/moves.ts';
@@ -57,7 +57,7 @@ export class Holdings {
   onWaiting(row: Row): void {
     const { contents, trees } = this.#space;
     if (row.local || !row.remote) return;
-    const hash = heldBy(trees.get(row.path));
+    const hash = heldContentOf(trees.get(row.path));
     if (hash !== null && !contents.isClaimed(hash) && this.renamedFrom(row).length > 0) contents.claim(hash);
   }
 
@@ -90,7 +90,7 @@ export class Holdings {
   }
 
   /** Gives fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
-  confirm(copies: readonly Claim[]): boolean[] {
+  confirm(copies: readonly CopyClaim[]): boolean[] {
     const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
     // The user may delete the files of a watch or an inactive folder without notifying the group.
     if (!record.isActive || record.mode === 'send') return [];
@@ -116,7 +116,7 @@ export class Holdings {
     // A new rule marks a synced row only once its file changes.
     const isIgnored = (row: Row): boolean =>
       row.marks.rule !== undefined || space.policy.ignoredBy(row.path, row.local!.kind === 'bundle') !== null;
-    const isWitness = (row: Row): boolean => heldBy(row) === hash && isIntact(row) && !isIgnored(row);
+    const isWitness = (row: Row): boolean => heldContentOf(row) === hash && isIntact(row) && !isIgnored(row);
     const files = space.archived.withContent(hash).filter(({ isVerified }) => isVerified);
     return [
       ...rows.filter(isWitness).map((row) => ({ diskPath: space.diskPath(row.path), local: row.local! })),

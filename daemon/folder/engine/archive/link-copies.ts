@@ -7,19 +7,19 @@ import { join } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
-import { hashBytes, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts';
 import { isIntact, type Local, mtimeMsOf } from '../../core/entries.ts';
-import { ARCHIVE_SHARE_DEFAULT, reserveOf } from '../../core/retention.ts';
+import { ARCHIVE_SHARE_DEFAULT, diskReserveOf } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
-import type { Archived } from '../database/archive-store.ts';
+import type { ArchivedFile } from '../database/archive-store.ts';
 import { PathRecords } from '../database/path-records.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { type Archive, newName } from './archive.ts';
+import { type Archive, newArchiveName } from './archive.ts';
 import type { Destroyer } from './destroyer.ts';
 import type { Holding, Holdings } from './holdings.ts';
 
-export interface LinkCopyParts {
+export interface LinkCopyDeps {
   readonly space: Workspace;
   readonly archive: Archive;
   readonly holdings: Holdings;
@@ -28,21 +28,21 @@ export interface LinkCopyParts {
 }
 
 /** Copies the files of one link, a batch at a time. */
-export class LinkKeeping {
-  readonly #parts: LinkCopyParts;
+export class LinkCopier {
+  readonly #deps: LinkCopyDeps;
   readonly #linkId: string;
   readonly #serialized: <T>(work: () => Promise<T>) => Promise<T>;
   #leftBytes: number;
   /** The bytes left under the archive's limit; null until the first batch. */
-  #roomBytes: number | null = null;
+  #archiveFreeBytes: number | null = null;
 
   /** @param serialized runs work between two rounds of the engine, and makes it durable. */
   constructor(
-    parts: LinkCopyParts,
+    deps: LinkCopyDeps,
     link: { id: string; bytesMax: number },
     serialized: <T>(work: () => Promise<T>) => Promise<T>,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#linkId = link.id;
     this.#leftBytes = link.bytesMax;
     this.#serialized = serialized;
@@ -57,17 +57,17 @@ export class LinkKeeping {
   }
 
   async #keep(hashes: readonly string[]): Promise<ReadonlySet<string>> {
-    const { space, archive, holdings } = this.#parts;
+    const { space, archive, holdings } = this.#deps;
     const { db, disk, archived, marker, clock } = space;
     if (hashes.length === 0 || space.failure || space.record.movingFrom || db.progress.generation === 0)
       return new Set();
     marker.require(db.progress.generation);
-    const found: Archived[] = [];
+    const found: ArchivedFile[] = [];
     const staged: { diskPath: string; source: Holding }[] = [];
     for (const hash of hashes) {
       if (clock.isSliceOver()) await space.pause();
       // An evicted file is about to be deleted.
-      const twin = archived.withContent(hash).find((file) => file.fate !== 'evicted' && archive.check([file]));
+      const twin = archived.withContent(hash).find((file) => file.disposition !== 'evicted' && archive.check([file]));
       if (twin) found.push(twin);
       const source = twin ? undefined : [...holdings.find(hash)].find(({ path }) => path !== null);
       const diskPath = source && this.#fits(source.local) ? await this.#stage(source) : null;
@@ -93,16 +93,16 @@ export class LinkKeeping {
    * limit and above the disk's reserve.
    */
   #fits({ kind, size }: Local): boolean {
-    const { disk, db, archived } = this.#parts.space;
+    const { disk, db, archived } = this.#deps.space;
     const { capacityBytes, freeBytes, serverBytes = 0 } = disk.space();
-    if (this.#roomBytes === null) {
-      this.#roomBytes = db.progress.archiveLimitBytes ?? (capacityBytes ?? Infinity) * ARCHIVE_SHARE_DEFAULT;
-      for (const page of archived.pages(BATCH_ITEMS_MAX)) for (const { local } of page) this.#roomBytes -= local.size;
+    if (this.#archiveFreeBytes === null) {
+      this.#archiveFreeBytes = db.progress.archiveLimitBytes ?? (capacityBytes ?? Infinity) * ARCHIVE_SHARE_DEFAULT;
+      for (const page of archived.pages(BATCH_ITEMS_MAX)) for (const { local } of page) this.#archiveFreeBytes -= local.size;
     }
-    const spareBytes = capacityBytes === null ? Infinity : freeBytes - reserveOf(capacityBytes) - serverBytes;
-    if (kind !== 'file' || size > Math.min(this.#leftBytes, this.#roomBytes, spareBytes)) return false;
+    const spareBytes = capacityBytes === null ? Infinity : freeBytes - diskReserveOf(capacityBytes) - serverBytes;
+    if (kind !== 'file' || size > Math.min(this.#leftBytes, this.#archiveFreeBytes, spareBytes)) return false;
     this.#leftBytes -= size;
-    this.#roomBytes -= size;
+    this.#archiveFreeBytes -= size;
     return true;
   }
 
@@ -111,15 +111,15 @@ export class LinkKeeping {
    * @returns the verified copy in the staging area; null if the file has changed or cannot be copied.
    */
   async #stage({ diskPath, local }: Holding): Promise<string | null> {
-    const { space, hasher } = this.#parts;
+    const { space, hasher } = this.#deps;
     const { disk, signal } = space;
-    const copy = join(space.stagingDirectory, newName(local));
+    const copy = join(space.stagingDirectory, newArchiveName(local));
     try {
       await disk.clone(diskPath, copy, signal);
       const hashed =
         local.size <= SMALL_FILE_BYTES_MAX
           ? hashBytes(disk.read(copy))
-          : hashedFrom(await disk.hash(copy, local.size, signal));
+          : withManifestHash(await disk.hash(copy, local.size, signal));
       disk.setAttributes(copy, { mtimeMs: mtimeMsOf(local), executable: local.executable });
       const isSame =
         disk.stat(copy)?.size === local.size && hasher.identify(hashed, [local.content]).hash === local.content;
@@ -137,7 +137,7 @@ export class LinkKeeping {
  * versions.
  * @throws MtError
  */
-export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyParts): Promise<void> {
+export async function dropEndedLinkCopies({ space, holdings, destroyer }: LinkCopyDeps): Promise<void> {
   const { trackers, trees, archived, inUse, clock } = space;
   const records = recordsOf(space);
   if (records.all.size === 0) return;

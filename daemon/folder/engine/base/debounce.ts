@@ -14,7 +14,7 @@ export const DEBOUNCE_MS = 2_000;
  */
 const GRACE_MS = 100;
 /** After this time a file that keeps changing is reported, and a deletion stops waiting for further deletions. */
-const PATIENCE_MS = 30_000;
+const WAIT_MS_MAX = 30_000;
 /**
  * The quiet time that a lone edit needs. It is at least ten ticks of the kernel's clock, so a later write always
  * changes the stamp.
@@ -47,7 +47,7 @@ interface Pending {
  * The debounce state of a path. A file that has waited for 30 s is `written` if a program is writing it, and otherwise
  * `restless`.
  */
-export type Quiet = 'quiet' | 'waiting' | 'restless' | 'written';
+export type DebounceState = 'quiet' | 'waiting' | 'restless' | 'written';
 
 type IsUnfinished = (isOverdue: boolean) => boolean;
 
@@ -85,7 +85,7 @@ export class Debounce {
   /** Whether a path is still within its first 30 s of changing. */
   get isWaiting(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    for (const { sinceMs } of this.#pending.values()) if (nowMs - sinceMs < PATIENCE_MS) return true;
+    for (const { sinceMs } of this.#pending.values()) if (nowMs - sinceMs < WAIT_MS_MAX) return true;
     return false;
   }
 
@@ -93,7 +93,7 @@ export class Debounce {
    * Records a changed file's stamp, and returns its debounce state.
    * @param isUnfinished whether the file has to wait for its writer.
    */
-  changed(path: string, stat: Stat, isUnfinished: IsUnfinished = () => false): Quiet {
+  changed(path: string, stat: Stat, isUnfinished: IsUnfinished = () => false): DebounceState {
     const known = this.#pending.get(path);
     const graceMs = stat.mtime.endsWith('000000000') ? 0 : GRACE_MS;
     const pending = known && hasStamp(known.stat, stat) ? known : this.#restart(known, stat, graceMs);
@@ -128,7 +128,7 @@ export class Debounce {
     }
     if (pollAtMs === undefined) return pending;
     // The writer's last change gets its debounce before the file counts as restless.
-    return { ...pending, pollAtMs: undefined, sinceMs: Math.max(sinceMs, nowMs + 2 * DEBOUNCE_MS - PATIENCE_MS) };
+    return { ...pending, pollAtMs: undefined, sinceMs: Math.max(sinceMs, nowMs + 2 * DEBOUNCE_MS - WAIT_MS_MAX) };
   }
 
   /**
@@ -155,13 +155,13 @@ export class Debounce {
    * Records a missing path, and returns its debounce state. Deletions wait for each other, so that `rm -r` of the whole
    * folder reaches the marker before anything is published.
    */
-  missing(path: string): Quiet {
+  missing(path: string): DebounceState {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#pending.get(path);
     const isNew = known?.stat !== null;
     if (isNew) this.#lastMissingMs = nowMs;
     const sinceMs = isNew ? nowMs : known.sinceMs;
-    const dueMs = Math.min(this.#lastMissingMs + DEBOUNCE_MS, sinceMs + PATIENCE_MS);
+    const dueMs = Math.min(this.#lastMissingMs + DEBOUNCE_MS, sinceMs + WAIT_MS_MAX);
     return this.#decide(path, { stat: null, sinceMs, dueMs }, GRACE_MS) === 'quiet' ? 'quiet' : 'waiting';
   }
 
@@ -196,14 +196,14 @@ export class Debounce {
     let found: [string, Pending] | null = null;
     for (const entry of this.#pending) {
       const { stat, sinceMs, pollAtMs } = entry[1];
-      if (pollAtMs !== undefined || (stat && nowMs - sinceMs >= PATIENCE_MS)) continue;
+      if (pollAtMs !== undefined || (stat && nowMs - sinceMs >= WAIT_MS_MAX)) continue;
       if (found || sinceMs - this.#lastChangeMs < DEBOUNCE_MS - GRACE_MS) return null;
       found = entry;
     }
     return found;
   }
 
-  #decide(path: string, pending: Pending, graceMs: number): Quiet {
+  #decide(path: string, pending: Pending, graceMs: number): DebounceState {
     const nowMs = this.#clock.monotonicMs();
     const isWritten = pending.pollAtMs !== undefined;
     if (!isWritten && pending.dueMs <= nowMs + graceMs) {
@@ -213,7 +213,7 @@ export class Debounce {
     }
     this.#pending.set(path, pending);
     this.#nextDueMs = Math.min(this.#nextDueMs, scanAtMs(pending));
-    if (nowMs - pending.sinceMs < PATIENCE_MS) return 'waiting';
+    if (nowMs - pending.sinceMs < WAIT_MS_MAX) return 'waiting';
     return isWritten ? 'written' : 'restless';
   }
 }

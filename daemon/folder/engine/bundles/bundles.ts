@@ -4,11 +4,11 @@
 
 import { join, parentOf } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { hashBytes, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts';
 import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, isSame, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
-import type { Member } from '../database/contents.ts';
+import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { extrasIn, extrasTest, membersOf } from './contents.ts';
 import { BundleCopies } from './copies.ts';
@@ -17,7 +17,7 @@ export class Bundles {
   readonly copies: BundleCopies;
   readonly #space: Workspace;
   /** The members that were read, by the bundle's hash. null: the bundle is being read. */
-  readonly #jobs = new Map<string, Member[] | null>();
+  readonly #jobs = new Map<string, BundleMember[] | null>();
   /** By the hash of a bundle that is being read: what to call for each of its directories when that has ended. */
   readonly #waiters = new Map<string, Map<string, () => void>>();
   /** The bundles that could not be read. */
@@ -86,7 +86,7 @@ export class Bundles {
   unpackBase({ path, base, local, marks: { outdated, lost } }: Row, wasAsked = false): void {
     const { trees, contents, policy } = this.#space;
     const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
-    if (contents.lacksMembers(base!.local.content)) this.#doubtMembers(path, base!.local.content);
+    if (contents.lacksMembers(base!.local.content)) this.#markMembersUnverified(path, base!.local.content);
     for (const member of contents.members(base!.local.content)) {
       const row = trees.get(join(path, member[0]));
       // The group may have lost a file that nobody deleted. It stays new, and is published.
@@ -107,7 +107,7 @@ export class Bundles {
     });
   }
 
-  #doubtMembers(root: string, bundle: string): void {
+  #markMembersUnverified(root: string, bundle: string): void {
     const { trees } = this.#space;
     for (const [inner] of membersOf(this.#space, bundle)) {
       const { path, base, local, marks } = trees.get(join(root, inner));
@@ -136,10 +136,10 @@ export class Bundles {
   }
 
   /** Hashes each file of a bundle. @returns null if the bundle has changed meanwhile. */
-  async #read(root: string, bundle: Local): Promise<Member[] | null> {
+  async #read(root: string, bundle: Local): Promise<BundleMember[] | null> {
     const space = this.#space;
     const { disk, signal } = space;
-    const members: Member[] = [];
+    const members: BundleMember[] = [];
     const isExtra = extrasTest(space, root, bundle.content);
     const visit = async (directory: string): Promise<void> => {
       for (const name of disk.list(directory === '' ? root : join(root, directory))) {
@@ -154,7 +154,7 @@ export class Bundles {
           const isSmall = stat.size <= SMALL_FILE_BYTES_MAX;
           const { hash } = isSmall
             ? hashBytes(disk.read(diskPath))
-            : hashedFrom(await disk.hash(diskPath, stat.size, signal));
+            : withManifestHash(await disk.hash(diskPath, stat.size, signal));
           members.push([inner.normalize(), 'file', hash, stat.size, stat.executable]);
         }
         if (space.clock.isSliceOver()) await space.pause();
@@ -166,7 +166,7 @@ export class Bundles {
   }
 }
 
-export function baseOfMember([, kind, content, size, executable]: Member, began: number): Base {
+export function baseOfMember([, kind, content, size, executable]: BundleMember, began: number): Base {
   return baseOf({ ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' }, began);
 }
 

@@ -1,22 +1,22 @@
 // Compares a bundle with its directory in a folder. An ignored entry that is not part of the bundle, such as an
 // editor's swap file, does not change the bundle.
 import { decodeTree } from '../../../../codec/content/tree.ts';
-import { isBelow, join, lastName } from '../../../../codec/group-path.ts';
+import { isBelow, join, leafName } from '../../../../codec/group-path.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
 import { isJunkName, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import type { Member } from '../database/contents.ts';
+import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { bundleStamp, type StampOptions } from './stamp.ts';
 
 /** An ignored entry in a bundle's directory that the bundle does not have. */
-export interface Extra {
+export interface BundleExtra {
   readonly diskPath: string;
   readonly isDirectory: boolean;
 }
 
 /** Returns a bundle's entries, parents first. A file's content is '' until the bundle has been hashed file by file. */
-export function membersOf({ contents }: Workspace, hash: string): Member[] {
+export function membersOf({ contents }: Workspace, hash: string): BundleMember[] {
   const members = contents.members(hash);
   const tree = members.length > 0 ? null : contents.get(hash)?.tree;
   if (!tree) return members;
@@ -36,7 +36,7 @@ export function extrasTest(space: Workspace, root: string, hash: string): NonNul
   const rules = space.policy ?? space.rules();
   let names: Set<string> | undefined;
   return (diskPath, isDirectory) => {
-    const isJunk = space.record.mode === 'receive' && isJunkName(lastName(diskPath), isDirectory);
+    const isJunk = space.record.mode === 'receive' && isJunkName(leafName(diskPath), isDirectory);
     if (!isJunk && rules.ignoredBy(diskPath.normalize(), isDirectory) === null) return false;
     names ??= new Set(membersOf(space, hash).map(([inner]) => inner));
     return !names.has(diskPath.slice(root.length + 1).normalize());
@@ -53,9 +53,9 @@ export function extrasIn(
   root: string,
   bundle: Local,
   onDirectory?: StampOptions['onDirectory'],
-): Extra[] | null {
+): BundleExtra[] | null {
   const isExtra = extrasTest(space, root, bundle.content);
-  const extras: Extra[] = [];
+  const extras: BundleExtra[] = [];
   const isLeftOut = (diskPath: string, isDirectory: boolean): boolean =>
     isExtra(diskPath, isDirectory) && extras.push({ diskPath, isDirectory }) > 0;
   return bundleStamp(space.disk, root, { isLeftOut, onDirectory }) === bundle.mtime ? extras : null;
@@ -66,10 +66,10 @@ export function extrasIn(
  * directory. Its ignored files then stay where they are, instead of moving to the archive with the whole. So is an
  * unpublished one with a purged file, so that only that file waits.
  */
-export function mustUnpack(space: Workspace, { path, base, remote, marks }: Row, extras: readonly Extra[]): boolean {
+export function mustUnpack(space: Workspace, { path, base, remote, marks }: Row, extras: readonly BundleExtra[]): boolean {
   if (!base && marks.purge?.isPart && marks.purge.waits) return true;
   if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
-  const isIgnored = ([inner, kind]: Member): boolean =>
+  const isIgnored = ([inner, kind]: BundleMember): boolean =>
     space.policy.ignoredBy(join(path, inner), kind === 'directory') !== null;
   return extras.length > 0 || (remote.kind === 'directory' && membersOf(space, base.local.content).some(isIgnored));
 }

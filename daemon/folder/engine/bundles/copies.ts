@@ -4,7 +4,7 @@
 import { decodeTree, encodeTree, type TreeEntry } from '../../../../codec/content/tree.ts';
 import { isBelow, join } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
-import { type Hashed, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import { type HashedManifest, withManifestHash } from '../../../storage/disk/hash-bytes.ts';
 import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import { encodeTreeIndex, readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import type { Local, Row } from '../../core/entries.ts';
@@ -21,7 +21,7 @@ interface Job {
   readonly stamp: string;
   readonly tree: Uint8Array;
   readonly abort: AbortController;
-  outcome: Hashed | 'pending' | 'failed';
+  outcome: HashedManifest | 'pending' | 'failed';
 }
 
 export class BundleCopies {
@@ -101,7 +101,7 @@ export class BundleCopies {
       wake();
     };
     disk.hashBundle(diskPath, job.tree, AbortSignal.any([signal, job.abort.signal])).then(
-      (manifest) => finish(hashedFrom(manifest)),
+      (manifest) => finish(withManifestHash(manifest)),
       () => finish('failed'),
     );
     return job;
@@ -122,7 +122,7 @@ export function renewIndex(space: Workspace, diskPath: string, bundle: Expected)
 function storeIndex(
   { contents, trees }: Workspace,
   diskPath: string,
-  { hash, manifest }: Hashed,
+  { hash, manifest }: HashedManifest,
   tree: Uint8Array,
 ): void {
   if (!isBelow(diskPath, PRIVATE_DIRECTORY) || trees.holding(hash).length === 0) contents.put(hash, manifest, tree);

@@ -3,7 +3,7 @@
 // one.
 
 import { pathProblem } from '../../../../codec/group-path.ts';
-import { originalOf } from '../../../base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
 import type { Row } from '../../core/entries.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -52,7 +52,7 @@ export async function suspectOldMembers({ contents, db, trackers }: Workspace, r
  * before all of its files were checked.
  */
 function pathsOf(path: string): string[] {
-  const original = path.replace(/[^/]+(?=\/)/g, (name) => originalOf(name) ?? name);
+  const original = path.replace(/[^/]+(?=\/)/g, (name) => conflictOriginalOf(name) ?? name);
   return [...new Set([path, original])].filter((one) => pathProblem(one) === null);
 }
 

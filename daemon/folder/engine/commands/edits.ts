@@ -6,17 +6,17 @@ import { createHash, randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
-import { isBelow, join, lastName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { originalOf } from '../../../base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
 import { fileError, isErrno } from '../../../base/system/disk-error.ts';
 import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { DEBOUNCE_MS } from '../base/debounce.ts';
-import type { ArchiveFate } from '../database/archive-store.ts';
-import type { Parts } from '../round/parts.ts';
+import type { ArchiveDisposition } from '../database/archive-store.ts';
+import type { Deps } from '../round/parts.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { deleteOsMetadata } from '../scan/os-metadata.ts';
 
@@ -25,22 +25,22 @@ const ROUND_MS_MAX = 1_000;
 const WRITE_BITS = 0o222;
 
 export class Edits {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #tasks: TaskQueue;
   readonly #isMoving: () => boolean;
 
-  constructor(parts: Parts, tasks: TaskQueue, isMoving: () => boolean) {
-    this.#parts = parts;
+  constructor(deps: Deps, tasks: TaskQueue, isMoving: () => boolean) {
+    this.#deps = deps;
     this.#tasks = tasks;
     this.#isMoving = isMoving;
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#edit([path], (parts) => parts.space.disk.makeDirectory(requireFree(parts, path)));
+    return this.#edit([path], (deps) => deps.space.disk.makeDirectory(requireFree(deps, path)));
   }
 
   move(path: string, to: string): Promise<void> {
-    return this.#edit([path, to], (parts) => move(parts, path, to));
+    return this.#edit([path, to], (deps) => move(deps, path, to));
   }
 
   /**
@@ -49,16 +49,16 @@ export class Edits {
    * @returns the entry's path in the folder.
    */
   async add(path: string, source: string, existing: 'refuse' | 'replace' | 'keep'): Promise<string> {
-    const place = (parts: Parts): string => {
-      if (existing === 'keep') return freeName(parts, path, (number) => (number === 1 ? '' : ` (${number})`));
-      if (existing === 'refuse' || parts.space.trees.get(path).local?.kind !== 'file') requireFree(parts, path);
+    const place = (deps: Deps): string => {
+      if (existing === 'keep') return freeName(deps, path, (number) => (number === 1 ? '' : ` (${number})`));
+      if (existing === 'refuse' || deps.space.trees.get(path).local?.kind !== 'file') requireFree(deps, path);
       return path;
     };
     await this.#edit([path], place);
     return await this.#withStaged(path, source, (staged) =>
-      this.#edit([path], (parts) => {
-        const target = place(parts);
-        replace(parts, staged, target);
+      this.#edit([path], (deps) => {
+        const target = place(deps);
+        replace(deps, staged, target);
         return target;
       }),
     );
@@ -71,9 +71,9 @@ export class Edits {
   async replace(path: string, source: string, sha1: string): Promise<void> {
     await this.#untilSettled(path);
     await this.#withStaged(path, source, (staged) =>
-      this.#edit([path], async (parts) => {
-        const { space, preconditions, archive } = parts;
-        const row = requireVersion(parts, path, sha1);
+      this.#edit([path], async (deps) => {
+        const { space, preconditions, archive } = deps;
+        const row = requireVersion(deps, path, sha1);
         const { mode, executable } = preconditions.require(row)!;
         if (space.disk.stat(staged)?.kind !== 'file')
           throw new MtError('INVALID_ARGUMENT', `Only a file can replace ${path}`);
@@ -82,7 +82,7 @@ export class Edits {
         await space.disk.flush([staged], []);
         preconditions.reset();
         preconditions.require(row);
-        archive.replace(row, staged, fateOf(row));
+        archive.replace(row, staged, dispositionOf(row));
         space.relyOn(space.diskPath(path));
       }),
     );
@@ -93,17 +93,17 @@ export class Edits {
    * after its debounce.
    */
   async #untilSettled(path: string): Promise<void> {
-    const { clock } = this.#parts.space;
+    const { clock } = this.#deps.space;
     const deadlineMs = clock.monotonicMs() + 2 * DEBOUNCE_MS;
-    const isUnsettled = ({ space }: Parts): boolean => space.trees.get(path).local?.kind === 'unsettled';
+    const isUnsettled = ({ space }: Deps): boolean => space.trees.get(path).local?.kind === 'unsettled';
     while ((await this.#edit([path], isUnsettled)) && clock.monotonicMs() < deadlineMs)
       await this.#tasks.nextChange(ROUND_MS_MAX);
   }
 
   /** Moves `source` to the folder's disk for `use`, and back if that fails. */
   async #withStaged<T>(path: string, source: string, use: (staged: string) => Promise<T>): Promise<T> {
-    const staged = `${this.#parts.space.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
-    const absolute = joinPath(this.#parts.space.disk.root, staged);
+    const staged = `${this.#deps.space.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
+    const absolute = joinPath(this.#deps.space.disk.root, staged);
     try {
       const exactly = { recursive: true, verbatimSymlinks: true, preserveTimestamps: true };
       await rename(source, absolute).catch(() => cp(source, absolute, exactly));
@@ -122,22 +122,22 @@ export class Edits {
    * @returns where its content is now; the original's path if that was kept alone.
    */
   resolveConflict(path: string, keep: 'copy' | 'original' | 'both'): Promise<string> {
-    const original = originalOf(path);
+    const original = conflictOriginalOf(path);
     if (original === null) throw new MtError('INVALID_ARGUMENT', `${printable(path)} is not a conflict copy`);
-    return this.#edit([path, original], (parts) => {
-      const { trees, policy } = parts.space;
-      const copy = requireLocal(parts, path);
+    return this.#edit([path, original], (deps) => {
+      const { trees, policy } = deps.space;
+      const copy = requireLocal(deps, path);
       if (keep === 'both') {
         const author = /.* \((\S+) \d{4}-/s.exec(path)![1];
-        const to = freeName(parts, original, (number) => ` (${author}${number === 1 ? '' : ` ${number}`})`);
-        move(parts, path, to);
+        const to = freeName(deps, original, (number) => ` (${author}${number === 1 ? '' : ` ${number}`})`);
+        move(deps, path, to);
         return to;
       }
-      requireRight(parts, copy);
+      requireRight(deps, copy);
       const { remote } = trees.get(original);
-      if (keep === 'original') discard(parts, copy);
-      else if (remote && !policy.mayEdit(remote)) throw forbidden(parts, trees.get(original));
-      else replace(parts, parts.space.diskPath(path), original);
+      if (keep === 'original') discard(deps, copy);
+      else if (remote && !policy.mayEdit(remote)) throw forbidden(deps, trees.get(original));
+      else replace(deps, deps.space.diskPath(path), original);
       return original;
     });
   }
@@ -147,8 +147,8 @@ export class Edits {
    * @returns how many stay, and the group's files that this folder cannot delete: they are not on the disk, or are another member's.
    */
   delete(path: string): Promise<{ kept: number; others: string[] }> {
-    return this.#edit([path], async (parts) => {
-      const { trees, disk, policy, clock } = parts.space;
+    return this.#edit([path], async (deps) => {
+      const { trees, disk, policy, clock } = deps.space;
       const outcome = { kept: 0, others: [] as string[] };
       const rows = [trees.get(path), ...trees.below(path)];
       if (rows[0]!.state === 'ignored') {
@@ -161,40 +161,40 @@ export class Edits {
       const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
       if (unread) throw new StaleScan(unread.path);
       // The user means to delete a directory, and not to publish the files that stay when its .gitignore goes.
-      if (parts.space.exclusions.gitignores.disownChangesBelow(path)) await parts.space.checkpoint();
+      if (deps.space.exclusions.gitignores.disownChangesBelow(path)) await deps.space.checkpoint();
       for (const row of rows.reverse()) {
         const { local, remote, state } = row;
         const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
-        if (local?.kind === 'directory') removeIfEmpty(parts, row.path);
+        if (local?.kind === 'directory') removeIfEmpty(deps, row.path);
         else if (isOsMetadata(row)) continue;
         else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
         else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
-        else if (isSynced) discard(parts, row);
+        else if (isSynced) discard(deps, row);
         if (!clock.isSliceOver()) continue;
         disk.release();
         await clock.pause();
-        parts.preconditions.reset();
+        deps.preconditions.reset();
       }
       return outcome;
     });
   }
 
   /** Runs `work` on a current scan of `paths`. A refusal does not reach the engine, which would restart as after a crash. */
-  async #edit<T>(paths: readonly string[], work: (parts: Parts) => T | Promise<T>): Promise<T> {
+  async #edit<T>(paths: readonly string[], work: (deps: Deps) => T | Promise<T>): Promise<T> {
     for (const path of paths) requireValid(path);
-    if (this.#parts.space.failure) throw this.#parts.space.failure;
-    if (this.#isMoving() || this.#parts.space.fullScanCount === 0) {
+    if (this.#deps.space.failure) throw this.#deps.space.failure;
+    if (this.#isMoving() || this.#deps.space.fullScanCount === 0) {
       throw new MtError('NEEDS_ATTENTION', 'The folder is still being scanned or moved', 'Try again in a moment.');
     }
     const outcome = await this.#tasks.change(async () => {
-      const { scanner, preconditions } = this.#parts;
+      const { scanner, preconditions } = this.#deps;
       const scan = (): Promise<void> => {
         for (const path of paths) scanner.request(path, true);
         return scanner.scan('none');
       };
       await scan();
       preconditions.reset();
-      const done = await (async () => ({ result: await work(this.#parts) }))().catch((error: unknown) => ({ error }));
+      const done = await (async () => ({ result: await work(this.#deps) }))().catch((error: unknown) => ({ error }));
       preconditions.reset();
       await scan();
       return done;
@@ -211,12 +211,12 @@ function explain(error: unknown, path: string): unknown {
   return isErrno(error) ? fileError(error, path) : error;
 }
 
-function move(parts: Parts, path: string, to: string): void {
-  const { space } = parts;
-  const row = requireLocal(parts, path);
+function move(deps: Deps, path: string, to: string): void {
+  const { space } = deps;
+  const row = requireLocal(deps, path);
   if (isBelow(to, path))
     throw new MtError('INVALID_ARGUMENT', `${path} cannot move into itself`, 'Choose another folder.');
-  for (const moved of [row, ...space.trees.below(path)]) requireRight(parts, moved);
+  for (const moved of [row, ...space.trees.below(path)]) requireRight(deps, moved);
   const from = space.diskPath(path);
   // A disk that ignores case finds the entry itself under its new spelling.
   const isRespelled =
@@ -225,27 +225,27 @@ function move(parts: Parts, path: string, to: string): void {
     !space.trees.get(to).local &&
     !space.trees.get(to).remote &&
     space.disk.stat(space.diskPath(to))?.inode === space.disk.stat(from)?.inode;
-  space.disk.rename(from, isRespelled ? space.diskPath(to) : requireFree(parts, to));
+  space.disk.rename(from, isRespelled ? space.diskPath(to) : requireFree(deps, to));
 }
 
 /** Renames a disk path to `path`. A file that is there moves to the archive first. */
-function replace(parts: Parts, from: string, path: string): void {
-  const { space } = parts;
+function replace(deps: Deps, from: string, path: string): void {
+  const { space } = deps;
   const row = space.trees.get(path);
-  if (row.local?.kind === 'file') discard(parts, row);
-  else requireFree(parts, path);
+  if (row.local?.kind === 'file') discard(deps, row);
+  else requireFree(deps, path);
   space.disk.rename(from, space.diskPath(path));
-  parts.scanner.request(path, true);
+  deps.scanner.request(path, true);
 }
 
-function discard({ space, preconditions, archive }: Parts, row: Row): void {
+function discard({ space, preconditions, archive }: Deps, row: Row): void {
   if (!hasContent(row.local) && row.local?.kind !== 'link') throw new StaleScan(row.path);
   const stat = preconditions.require(row);
   if (row.local!.kind === 'link') space.disk.unlink(space.diskPath(row.path));
-  else archive.take(row, stat, fateOf(row));
+  else archive.take(row, stat, dispositionOf(row));
 }
 
-function fateOf({ local, base }: Row): ArchiveFate | undefined {
+function dispositionOf({ local, base }: Row): ArchiveDisposition | undefined {
   return isSame(local, base?.local) ? undefined : 'unreceived';
 }
 
@@ -253,11 +253,11 @@ function fateOf({ local, base }: Row): ArchiveFate | undefined {
  * Returns the row of a file that the user may change, that has these bytes, and of which the group has no newer
  * version.
  */
-function requireVersion(parts: Parts, path: string, sha1: string): Row {
-  const { space } = parts;
+function requireVersion(deps: Deps, path: string, sha1: string): Row {
+  const { space } = deps;
   const row = space.trees.get(path);
   const { base, local, remote } = row;
-  if (space.policy.isReader || (remote && !space.policy.mayEdit(remote))) throw forbidden(parts, row);
+  if (space.policy.isReader || (remote && !space.policy.mayEdit(remote))) throw forbidden(deps, row);
   if (row.state === 'ignored')
     throw new MtError('FORBIDDEN', `${path} does not sync`, 'Edit it with a program on this computer.');
   const stat = space.disk.stat(space.diskPath(path));
@@ -272,7 +272,7 @@ function requireVersion(parts: Parts, path: string, sha1: string): Row {
   return row;
 }
 
-function removeIfEmpty({ space }: Parts, path: string): void {
+function removeIfEmpty({ space }: Deps, path: string): void {
   deleteOsMetadata(space, path);
   try {
     space.disk.removeDirectory(space.diskPath(path));
@@ -282,32 +282,32 @@ function removeIfEmpty({ space }: Parts, path: string): void {
 }
 
 /** Returns the first free name with a suffix before its extension. */
-function freeName(parts: Parts, path: string, suffixOf: (number: number) => string): string {
-  const [, stem, extension] = /^(.+?)((?:\.[^.]+)?)$/s.exec(lastName(path))!;
+function freeName(deps: Deps, path: string, suffixOf: (number: number) => string): string {
+  const [, stem, extension] = /^(.+?)((?:\.[^.]+)?)$/s.exec(leafName(path))!;
   for (let number = 1; ; number++) {
     const candidate = join(parentOf(path), `${stem}${suffixOf(number)}${extension}`);
     requireValid(candidate);
-    if (!isTaken(parts, candidate)) return candidate;
+    if (!isTaken(deps, candidate)) return candidate;
   }
 }
 
-function isTaken({ space }: Parts, path: string): boolean {
+function isTaken({ space }: Deps, path: string): boolean {
   const { base, remote } = space.trees.get(path);
   // An entry that was deleted here a moment ago is free, though the group still has it.
   return space.disk.stat(space.diskPath(path)) !== null || (remote !== null && !isSame(remote, base?.remote));
 }
 
 /** Checks that an entry can be created at the path. @returns the path as the disk spells it. */
-function requireFree(parts: Parts, path: string): string {
+function requireFree(deps: Deps, path: string): string {
   const parent = parentOf(path);
-  if (parent !== '' && requireLocal(parts, parent).local!.kind !== 'directory') {
+  if (parent !== '' && requireLocal(deps, parent).local!.kind !== 'directory') {
     throw new MtError('INVALID_ARGUMENT', `${parent} is not a folder that syncs`, 'Choose another folder.');
   }
-  if (isTaken(parts, path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`, 'Choose another name.');
-  return parts.space.diskPath(path);
+  if (isTaken(deps, path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`, 'Choose another name.');
+  return deps.space.diskPath(path);
 }
 
-function requireLocal({ space }: Parts, path: string): Row {
+function requireLocal({ space }: Deps, path: string): Row {
   const row = space.trees.get(path);
   if (row.local && space.disk.stat(space.diskPath(path))) return row;
   const advice =
@@ -317,13 +317,13 @@ function requireLocal({ space }: Parts, path: string): Row {
   throw new MtError('PATH_NOT_FOUND', `${path} is not on this computer`, advice);
 }
 
-function requireRight(parts: Parts, row: Row): void {
-  const { space } = parts;
+function requireRight(deps: Deps, row: Row): void {
+  const { space } = deps;
   const { remote } = row;
-  if (remote && remote.kind !== 'directory' && !space.policy.mayRemove(remote)) throw forbidden(parts, row);
+  if (remote && remote.kind !== 'directory' && !space.policy.mayRemove(remote)) throw forbidden(deps, row);
 }
 
-function forbidden({ space: { policy } }: Parts, { path, remote }: Row): MtError {
+function forbidden({ space: { policy } }: Deps, { path, remote }: Row): MtError {
   const holder = remote && policy.lockedBy?.(remote);
   if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);
   if (policy.isReader)

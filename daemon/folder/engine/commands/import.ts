@@ -5,7 +5,7 @@
 // so after a crash the same shares are imported again. The trackers are not notified: the same daemon still holds the
 // same content.
 
-import { lastName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
+import { leafName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import type { EarlierCopy } from '../../../storage/database/earlier-store.ts';
 import type { ShareRecord } from '../../../storage/database/share-store.ts';
@@ -16,7 +16,7 @@ import { RootChanged } from '../../ports/disk.ts';
 import type { Rules } from '../../rules/ignore.ts';
 import type { StoppedFile } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';
-import type { Parts } from '../round/parts.ts';
+import type { Deps } from '../round/parts.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -25,7 +25,7 @@ const PAGE_SHARES = 1_000;
 
 type Single = ShareRecord | EarlierCopy;
 
-interface ImportParts extends Parts {
+interface ImportDeps extends Deps {
   readonly rules: Rules;
   readonly shares: Shares;
 }
@@ -53,7 +53,7 @@ export class Importer {
     // The first import needs no disk, and the round reports why it cannot be opened.
     await space.disk.open().catch(() => {});
     try {
-      if (await importShares(loop, { ...loop.parts, rules: space.rules(), shares: singles.shares })) this.request();
+      if (await importShares(loop, { ...loop.deps, rules: space.rules(), shares: singles.shares })) this.request();
       const stopped = singles.stopped();
       if (stopped.length === 0) return;
       await loop.transact(() => importStopped(space, stopped));
@@ -70,8 +70,8 @@ export class Importer {
  * @returns whether shares remain that a later call can take.
  * @throws RootChanged
  */
-async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
-  const { space, shares } = parts;
+async function importShares(loop: Loop, deps: ImportDeps): Promise<boolean> {
+  const { space, shares } = deps;
   const isInside = ({ groupId, path }: Single): boolean =>
     groupId === space.groupId && diskPathWithin(space.record.path, path) !== null;
   // Earlier versions come first, so that the current one becomes the base where both name a path.
@@ -79,7 +79,7 @@ async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
   let isWaiting = false;
   for (let from = 0; from < singles.length; from += PAGE_SHARES) {
     const page = singles.slice(from, from + PAGE_SHARES);
-    const outcomes = await loop.transact(() => page.map((single) => take(parts, single)));
+    const outcomes = await loop.transact(() => page.map((single) => take(deps, single)));
     space.signal.throwIfAborted();
     shares.handOver(page.filter((_, index) => outcomes[index] === 'taken'));
     isWaiting ||= outcomes.includes('later');
@@ -97,7 +97,7 @@ function importStopped(space: Workspace, files: readonly StoppedFile[]): void {
   }
 }
 
-function take({ space, scanner, rules, shares }: ImportParts, single: Single): 'taken' | 'left' | 'later' {
+function take({ space, scanner, rules, shares }: ImportDeps, single: Single): 'taken' | 'left' | 'later' {
   const diskPath = diskPathWithin(space.record.path, single.path)!;
   const path = diskPath.normalize();
   const isArchived = space.hasMarker && parentOf(diskPath) === space.archiveDirectory;
@@ -120,7 +120,7 @@ function take({ space, scanner, rules, shares }: ImportParts, single: Single): '
   space.contents.claim(local.content);
   // Only an upload records the group that it was published for.
   if (!isArchived && single.groupMadeAt) space.contents.markUploaded(local.content);
-  if (isArchived) addArchived(space, lastName(diskPath), single, local);
+  if (isArchived) addArchived(space, leafName(diskPath), single, local);
   else addBase(space, scanner, diskPath, local);
   return 'taken';
 }
@@ -138,7 +138,7 @@ function addArchived(space: Workspace, name: string, single: Single, local: Loca
     local,
     isVerified: false,
     archivedAtMs: isCopy ? single.addedAtMs : space.clock.wallMs(),
-    fate: isCopy && single.isUnanswered ? 'unreceived' : 'retired',
+    disposition: isCopy && single.isUnanswered ? 'unreceived' : 'retired',
   });
 }
 
@@ -160,9 +160,9 @@ function addBase(space: Workspace, scanner: Scanner, diskPath: string, imported:
 function place(space: Workspace, diskPath: string, local: Local, marks: Marks): void {
   const { trees } = space;
   const path = diskPath.normalize();
-  const name = lastName(diskPath);
+  const name = leafName(diskPath);
   const parent = parentOf(diskPath);
   if (parent !== '' && !trees.get(parent.normalize()).local) place(space, parent, NO_LOCAL, {});
-  const spelling = name === lastName(path) ? undefined : name;
+  const spelling = name === leafName(path) ? undefined : name;
   trees.update(path, { local, marks: { ...marks, spelling }, problem: null, state: 'dirty' });
 }

@@ -3,13 +3,13 @@
 import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
 import { isIdentical } from '../../core/entries.ts';
-import { unconfirmed } from '../../core/reconcile.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import { markOfLeftOut } from '../../core/selection.ts';
-import type { Parts } from '../round/parts.ts';
+import type { Deps } from '../round/parts.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Scans a directory for upload_file, and clears its `stopped` mark. @returns whether the group lacks the directory. */
-export function share({ space: { trees }, scanner }: Parts, path: string): boolean {
+export function shareDirectory({ space: { trees }, scanner }: Deps, path: string): boolean {
   const row = trees.get(path);
   scanner.request(path, true);
   if (!row.marks.stopped) return path !== '' && row.remote === null;
@@ -23,7 +23,7 @@ export function share({ space: { trees }, scanner }: Parts, path: string): boole
  * evictions. The changes are still published first. A deletion keeps its mark, without which it would be mistaken for
  * an eviction.
  */
-export function letLeave({ trees }: Workspace, path: string): void {
+export function allowEviction({ trees }: Workspace, path: string): void {
   for (const rows of [path === '' ? [] : [trees.get(path)], trees.below(path)]) {
     for (const row of rows) {
       const deselected = markOfLeftOut(row, trees);
@@ -40,7 +40,7 @@ export function letLeave({ trees }: Workspace, path: string): void {
  * keeps the differing file as a conflict copy that stays on this computer: the cause may have been a write through
  * mmap.
  */
-export function markCorrupt({ space, holdings }: Parts, row: Row, manifest: Uint8Array | null): boolean {
+export function markCorrupt({ space, holdings }: Deps, row: Row, manifest: Uint8Array | null): boolean {
   const { base, local, marks } = space.trees.get(row.path);
   if (!base || !isIdentical(local, row.local) || !holdings.isUnchanged(space.diskPath(row.path), local!)) return false;
   // The conflict copy of a bundle is a directory, whose files a sending folder would publish.
@@ -50,7 +50,7 @@ export function markCorrupt({ space, holdings }: Parts, row: Row, manifest: Uint
   if (manifest) space.contents.put(content, manifest);
   const change = {
     local: { ...local!, content },
-    base: unconfirmed(base),
+    base: unconfirmedBase(base),
     marks: { ...marks, corrupt: true },
   } as const;
   space.trees.update(row.path, { ...change, state: 'dirty' });

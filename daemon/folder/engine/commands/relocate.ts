@@ -118,7 +118,7 @@ export class Relocation {
     const stamps = new Map<string, Local>();
     for (const page of this.#space.archived.pages(1_000)) {
       for (const file of page) {
-        const diskPath = this.#loop.parts.archive.diskPathOf(file);
+        const diskPath = this.#loop.deps.archive.diskPathOf(file);
         const stamp = await this.#move(diskPath, diskPath, file.local);
         if (stamp) stamps.set(file.name, stamp);
       }
@@ -232,7 +232,7 @@ export class Relocation {
         archived.put(local ? { ...file, local } : { ...file, isVerified: false });
       }
     }
-    for (const [waiting, { path, local }] of this.#displaced) this.#loop.parts.archive.adopt(waiting, path, local!);
+    for (const [waiting, { path, local }] of this.#displaced) this.#loop.deps.archive.adopt(waiting, path, local!);
   }
 
   /** Removes the emptied source directories. A directory that still has the user's files stays. */

@@ -8,9 +8,9 @@ import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { packLocal, unpackLocal } from './row-codec.ts';
 
-export type ArchiveFate = ArchivedFacts['fate'];
+export type ArchiveDisposition = ArchivedFacts['disposition'];
 
-export interface Archived {
+export interface ArchivedFile {
   /** The file's name in the archive directory. */
   readonly name: string;
   /** The file's former path in the folder. */
@@ -19,12 +19,12 @@ export interface Archived {
   readonly local: Local;
   readonly archivedAtMs: number;
   readonly isVerified: boolean;
-  readonly fate: ArchiveFate;
+  readonly disposition: ArchiveDisposition;
 }
 
-type Stored = [string, string, string, number, number, ArchiveFate];
+type Stored = [string, string, string, number, number, ArchiveDisposition];
 
-export class ArchiveStore {
+export class ArchiveTable {
   readonly #db: FolderDb;
   readonly #contents: Contents;
   readonly #statements = new StatementCache((sql) => this.#db.sql.prepare(sql).raw());
@@ -43,30 +43,30 @@ export class ArchiveStore {
     this.#delete = db.sql.prepare('DELETE FROM archive WHERE name = ?');
   }
 
-  put({ name, path, local, archivedAtMs, isVerified, fate }: Archived): void {
+  put({ name, path, local, archivedAtMs, isVerified, disposition }: ArchivedFile): void {
     this.#db.begin();
-    this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), fate);
+    this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), disposition);
   }
 
   /** Marks a file as verified. @param local its stamp when it was hashed. */
-  setVerified({ name }: Archived, local: Local): void {
+  setVerified({ name }: ArchivedFile, local: Local): void {
     this.#db.begin();
     this.#setVerified.run(JSON.stringify(packLocal(local)), name);
   }
 
   /** Records whether the trackers cannot restore the file. */
-  setOrphan({ name }: Archived, isOrphan: boolean): void {
+  setOrphan({ name }: ArchivedFile, isOrphan: boolean): void {
     this.#db.begin();
     this.#setOrphan.run(isOrphan ? 1 : null, name, isOrphan ? 1 : null);
   }
 
-  delete({ name, local }: Archived): void {
+  delete({ name, local }: ArchivedFile): void {
     this.#db.begin();
     this.#delete.run(name);
     this.#contents.claim(local.content);
   }
 
-  get(name: string): Archived | undefined {
+  get(name: string): ArchivedFile | undefined {
     return this.#select('name = ?', name)[0];
   }
 
@@ -74,21 +74,21 @@ export class ArchiveStore {
    * Returns the files with this content that can be served. An evicted one that is still being verified is about to be
    * deleted.
    */
-  withContent(hash: string): Archived[] {
+  withContent(hash: string): ArchivedFile[] {
     return this.#select(`hash = ? AND (fate <> 'evicted' OR verified = 1) LIMIT 16`, hash);
   }
 
   /** Returns the latest files that were at a path. */
-  from(path: string): Archived[] {
+  from(path: string): ArchivedFile[] {
     // Without the `+`, SQLite prepares the statement again for each path.
     return this.#select('path = +? ORDER BY rowid DESC LIMIT 8', path);
   }
 
-  unverified(limit: number): Archived[] {
+  unverified(limit: number): ArchivedFile[] {
     return this.#select('verified = 0 LIMIT ? + 0', limit);
   }
 
-  since(atMs: number, limit: number): Archived[] {
+  since(atMs: number, limit: number): ArchivedFile[] {
     return this.#select('archived_at >= ? ORDER BY archived_at DESC LIMIT ? + 0', atMs, limit);
   }
 
@@ -96,30 +96,30 @@ export class ArchiveStore {
     return this.#select(`fate = 'evicted' LIMIT 1`).length > 0;
   }
 
-  evicted(): Archived[] {
+  evicted(): ArchivedFile[] {
     return this.#select(`fate = 'evicted'`);
   }
 
-  orphans(limit: number): Archived[] {
+  orphans(limit: number): ArchivedFile[] {
     return this.#select('orphan = 1 ORDER BY path LIMIT ? + 0', limit);
   }
 
   /** Yields all files, a page at a time. The caller may change them between two pages. */
-  *pages(size: number): Generator<Archived[]> {
+  *pages(size: number): Generator<ArchivedFile[]> {
     for (let page = this.#page('', size); page.length > 0; page = this.#page(page.at(-1)!.name, size)) yield page;
   }
 
-  #page(after: string, size: number): Archived[] {
+  #page(after: string, size: number): ArchivedFile[] {
     return this.#select('name > ? ORDER BY name LIMIT ? + 0', after, size);
   }
 
-  #select(where: string, ...values: unknown[]): Archived[] {
+  #select(where: string, ...values: unknown[]): ArchivedFile[] {
     const statement = this.#statements.byKey(
       where,
       () => `SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`,
     );
-    return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, fate]) => {
-      return { name, path, local: unpackLocal(JSON.parse(local)), archivedAtMs, isVerified: verified === 1, fate };
+    return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, disposition]) => {
+      return { name, path, local: unpackLocal(JSON.parse(local)), archivedAtMs, isVerified: verified === 1, disposition };
     });
   }
 }

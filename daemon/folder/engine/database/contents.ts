@@ -10,7 +10,7 @@ export interface StoredContent {
 }
 
 /** An entry of a bundle. */
-export type Member = [path: string, kind: 'file' | 'directory', content: string, size: number, executable: boolean];
+export type BundleMember = [path: string, kind: 'file' | 'directory', content: string, size: number, executable: boolean];
 
 export class Contents {
   /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
@@ -76,7 +76,7 @@ export class Contents {
     this.#delete.run(Buffer.from(hash, 'hex'));
   }
 
-  setMembers(hash: string, members: readonly Member[]): void {
+  setMembers(hash: string, members: readonly BundleMember[]): void {
     this.#db.begin();
     this.#db.sql
       .prepare('UPDATE manifests SET members = ? WHERE hash = ?')
@@ -84,12 +84,12 @@ export class Contents {
   }
 
   /** Returns a bundle's entries, parents first; none if they are unknown. */
-  members(hash: string): Member[] {
+  members(hash: string): BundleMember[] {
     const text = this.#db.sql
       .prepare('SELECT members FROM manifests WHERE hash = ?')
       .pluck()
       .get(Buffer.from(hash, 'hex'));
-    return typeof text === 'string' ? (JSON.parse(text) as Member[]) : [];
+    return typeof text === 'string' ? (JSON.parse(text) as BundleMember[]) : [];
   }
 
   /** Records the bundle that had these contents. The record never expires, since a purge may come at any time. */

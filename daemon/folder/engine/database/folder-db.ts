@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import Database, { type Statement } from 'better-sqlite3';
-import { FULL_SYNC } from '../../../../codec/system/files/durable.ts';
+import { FULL_FSYNC_PRAGMA } from '../../../../codec/system/files/durable.ts';
 import type { Sqlite } from '../../../storage/database/store.ts';
 import { PROGRESS_FORMAT } from './formats.ts';
 import { FIRST_PROGRESS, type Progress } from './progress.ts';
@@ -82,7 +82,7 @@ function openKnown(path: string): Sqlite {
 
 function open(path: string): Sqlite {
   const sql = openKnown(path);
-  for (const pragma of ['journal_mode = WAL', FULL_SYNC, `cache_size = -${CACHE_KIB}`]) {
+  for (const pragma of ['journal_mode = WAL', FULL_FSYNC_PRAGMA, `cache_size = -${CACHE_KIB}`]) {
     sql.pragma(pragma);
   }
   // The first write of a new WAL file lowers `synchronous`, so it is set after one.

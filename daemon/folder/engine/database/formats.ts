@@ -2,7 +2,7 @@
 // A released key never changes. Queries and migrations name the stored keys too.
 
 import { dictionaryOf, storedFormat, verbatim } from '../../../../codec/stored-format.ts';
-import type { Local, LostEntry, Marks, Problem, Remote, Unapplied } from '../../core/entries.ts';
+import type { Local, LostEntry, Marks, Problem, Remote, UnappliedGitignore } from '../../core/entries.ts';
 import { SELECTION_FORMAT } from '../../rules/settings-format.ts';
 import type { Effect, Progress } from './progress.ts';
 
@@ -40,7 +40,7 @@ const LOST_FORMAT = storedFormat<LostEntry>({
   above: 'above',
 });
 
-const UNAPPLIED_FORMAT = storedFormat<Unapplied>({ flaw: 'flaw', levels: 'levels' });
+const UNAPPLIED_FORMAT = storedFormat<UnappliedGitignore>({ flaw: 'flaw', levels: 'levels' });
 
 const EFFECT_FORMAT = storedFormat<Effect>({
   path: 'path',

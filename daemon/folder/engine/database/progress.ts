@@ -3,7 +3,7 @@
 
 import type { Cursor, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Base, Local } from '../../core/entries.ts';
-import type { OwnSelection } from '../../core/selection.ts';
+import type { StoredSelection } from '../../core/selection.ts';
 import type { KeptRules } from '../../rules/kept-rules.ts';
 
 /** The folder-wide state. It is one JSON value, written in the same transaction as the rows. */
@@ -112,7 +112,7 @@ interface ArchiveState {
 /** Selective sync. Owned by apply/anchors.ts and apply/evictor.ts. */
 interface SelectionState {
   /** Overrides the selection in the folder's record, because this one follows the group's moves. */
-  selection?: OwnSelection;
+  selection?: StoredSelection;
   /** The entries on which the selection depends, by entry id. Set while the remote tree is being updated. */
   anchors?: Record<number, Anchor>;
   /** The paths of the files being evicted, by archive name. A crash may have left a file in either place. */

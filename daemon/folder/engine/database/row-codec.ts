@@ -1,8 +1,8 @@
 // How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
 
-import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import { originalOf } from '../../../base/system/conflict-name.ts';
-import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
+import { isAscii, join, leafName, parentOf } from '../../../../codec/group-path.ts';
+import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
+import { heldContentOf, wantedContentOf, withheldContentOf } from '../../core/copies.ts';
 import {
   type Base,
   hasContent,
@@ -19,7 +19,7 @@ import { MARKS_FORMAT, PROBLEM_FORMAT } from './formats.ts';
 
 export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
 type Json = string | null;
-export type Stored = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
+export type StoredRow = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
 type Value = string | number | null;
 
 interface Column {
@@ -112,19 +112,19 @@ function unpackRemote(tuple: RemoteTuple): Remote {
 }
 
 export function keyOf(path: string): [parent: string, name: string] {
-  return [parentOf(path), lastName(path)];
+  return [parentOf(path), leafName(path)];
 }
 
 /** Sorts paths as `ORDER BY parent, name` does, which compares UTF-8. */
 export function inTableOrder(paths: readonly string[]): string[] {
   const keyed = paths.map((path) => {
-    const key = `${parentOf(path)}\0${lastName(path)}`;
+    const key = `${parentOf(path)}\0${leafName(path)}`;
     return { path, key: isAscii(path) ? key : Buffer.from(key).toString('latin1') };
   });
   return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ path }) => path);
 }
 
-export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: Stored): Row {
+export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: StoredRow): Row {
   let base: Base | null = null;
   if (baseText) {
     const pair = JSON.parse(baseText) as [LocalTuple, RemoteTuple];
@@ -176,15 +176,15 @@ const COLUMNS: Readonly<Record<string, Column>> = {
     encode: ({ base, local }) =>
       base && local?.inode && local.inode !== base.local.inode ? inodeKey(local.inode) : null,
   },
-  held: { encode: (row) => keyOrNull(heldBy(row)) },
-  withheld: { encode: (row) => keyOrNull(withheldBy(row)) },
-  wanted: { encode: (row) => keyOrNull(wantedBy(row)) },
+  held: { encode: (row) => keyOrNull(heldContentOf(row)) },
+  withheld: { encode: (row) => keyOrNull(withheldContentOf(row)) },
+  wanted: { encode: (row) => keyOrNull(wantedContentOf(row)) },
   blocked: { encode: ({ problem }) => (problem && needsPerson(problem) ? 1 : null) },
   size: { encode: ({ remote }) => (hasContent(remote) ? remote!.size : null) },
   behind: { encode: (row) => Number(isBehind(row)) },
   conflict: {
     encode: ({ path, local, remote, state }) =>
-      local && state !== 'ignored' && originalOf(path, remote?.publisher) !== null ? 1 : null,
+      local && state !== 'ignored' && conflictOriginalOf(path, remote?.publisher) !== null ? 1 : null,
   },
 };
 export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);

@@ -1,7 +1,7 @@
 // The tables of a folder's database, and the migrations between its versions. A new database runs all of them too.
 
-import { newerData } from '../../../../codec/causes/newer-data.ts';
-import { lastName, parentOf } from '../../../../codec/group-path.ts';
+import { newerDataError } from '../../../../codec/causes/newer-data.ts';
+import { leafName, parentOf } from '../../../../codec/group-path.ts';
 import type { Sqlite } from '../../../storage/database/store.ts';
 
 /** The SQL condition for files of the group whose local entry differs from its base. */
@@ -177,7 +177,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
  */
 export function knownVersionOf(sql: Sqlite): number {
   const version = sql.pragma('user_version', { simple: true }) as number;
-  if (version > MIGRATIONS.length) throw newerData('NEEDS_ATTENTION', sql.name);
+  if (version > MIGRATIONS.length) throw newerDataError('NEEDS_ATTENTION', sql.name);
   return version;
 }
 
@@ -212,6 +212,6 @@ function restoreIgnoredBases(sql: Sqlite): void {
     `UPDATE entries SET base = ${baseOf('directory', "''", '0')} WHERE parent = ? AND name = ? AND base IS NULL`,
   );
   for (let path of new Set(parents)) {
-    for (; path !== ''; path = parentOf(path)) restore.run(parentOf(path), lastName(path));
+    for (; path !== ''; path = parentOf(path)) restore.run(parentOf(path), leafName(path));
   }
 }

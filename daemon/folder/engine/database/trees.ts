@@ -4,7 +4,7 @@ import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { StatementCache } from '../../../../codec/statement-cache.ts';
 import { shrinkWhenIdle } from '../../../../codec/system/process/idle-memory.ts';
-import { heldBy, withheldBy } from '../../core/copies.ts';
+import { heldContentOf, withheldContentOf } from '../../core/copies.ts';
 import {
   emptyRow,
   hasContent,
@@ -32,7 +32,7 @@ import {
   keyOf,
   READ_COLUMNS,
   STORED_STAMP,
-  type Stored,
+  type StoredRow,
 } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE, STALLED } from './schema.ts';
@@ -223,17 +223,17 @@ export class Trees implements TreeView {
 
   /** Returns the rows for which the trackers count this content. */
   holding(hash: string): Row[] {
-    return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
+    return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldContentOf(row) === hash);
   }
 
   /**
    * Returns the contents for which `holding` has a row, with one statement. It tries one row for each, so the others
    * may have one too.
    */
-  surelyHeld(hashes: readonly string[]): Set<string> {
+  knownHeld(hashes: readonly string[]): Set<string> {
     if (hashes.length === 0) return new Set();
     const where = 'rowid IN (SELECT (SELECT rowid FROM entries WHERE held = value LIMIT 1) FROM json_each(?))';
-    const held = new Set(this.#select(where, JSON.stringify(hashes.map(contentKey))).map(heldBy));
+    const held = new Set(this.#select(where, JSON.stringify(hashes.map(contentKey))).map(heldContentOf));
     return new Set(hashes.filter((hash) => held.has(hash)));
   }
 
@@ -243,7 +243,7 @@ export class Trees implements TreeView {
   }
 
   /** Returns the contents that neither `holding`, `stalledWith` nor the archive can find, with one statement. */
-  surelyAbsent(hashes: readonly string[]): Set<string> {
+  knownAbsent(hashes: readonly string[]): Set<string> {
     const query = `SELECT key FROM json_each(?) WHERE EXISTS (SELECT 1 FROM entries WHERE held = value ->> 1)
       OR EXISTS (SELECT 1 FROM entries WHERE ${STALLED} AND local ->> 1 = value ->> 0)
       OR EXISTS (SELECT 1 FROM archive WHERE hash = value ->> 0)`;
@@ -254,7 +254,7 @@ export class Trees implements TreeView {
 
   /** Reports whether a change that may still be published has replaced this content. */
   withholds(hash: string): boolean {
-    return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldBy(row) === hash);
+    return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldContentOf(row) === hash);
   }
 
   /**
@@ -382,7 +382,7 @@ export class Trees implements TreeView {
   updateKeeping(path: string, change: RowChange, hash: string): void {
     const before = this.get(path);
     const row = this.#change(before, change);
-    if (heldBy(before) !== hash || !this.#contents.isClaimed(hash)) this.#claim(before, row);
+    if (heldContentOf(before) !== hash || !this.#contents.isClaimed(hash)) this.#claim(before, row);
   }
 
   /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
@@ -391,8 +391,8 @@ export class Trees implements TreeView {
     const target = this.get(to);
     const left = this.#change(source, atSource);
     const arrived = this.#change(target, atTarget);
-    const held = heldBy(source);
-    if (held !== null && heldBy(arrived) === held && heldBy(target) === null && this.#contents.isClaimed(held)) return;
+    const held = heldContentOf(source);
+    if (held !== null && heldContentOf(arrived) === held && heldContentOf(target) === null && this.#contents.isClaimed(held)) return;
     this.#claim(target, arrived);
     this.#claim(source, left);
   }
@@ -697,8 +697,8 @@ export class Trees implements TreeView {
   }
 
   #claim(before: Row, row: Row): void {
-    const held = heldBy(row);
-    const heldBefore = heldBy(before);
+    const held = heldContentOf(row);
+    const heldBefore = heldContentOf(before);
     // A woken row counts as held without a claim, though its content may have been released while the file was missing.
     const isBack = isSame(row.local, row.base?.local) && !isSame(before.local, row.local);
     // The trackers count copies by version, so a new entry with known content is claimed again.
@@ -711,8 +711,8 @@ export class Trees implements TreeView {
     if (isStopOver && hasContent(before.base?.local) && !isIntact(before))
       this.#contents.claim(before.base!.local.content);
     // The content is back, or is gone now.
-    const withheld = heldBefore === null ? withheldBy(before) : null;
-    if (withheld !== null && withheld !== withheldBy(row)) this.#contents.claim(withheld);
+    const withheld = heldBefore === null ? withheldContentOf(before) : null;
+    if (withheld !== null && withheld !== withheldContentOf(row)) this.#contents.claim(withheld);
   }
 
   #remember(row: Row): Row {
@@ -750,13 +750,13 @@ export class Trees implements TreeView {
     return this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path)).map(this.#decode, this)[0];
   }
 
-  #read(where: string, values: unknown[]): Stored[] {
+  #read(where: string, values: unknown[]): StoredRow[] {
     return this.#reads
       .byKey(where, () => `SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`)
-      .all(...values) as Stored[];
+      .all(...values) as StoredRow[];
   }
 
-  #view(stored: Stored): Row {
+  #view(stored: StoredRow): Row {
     const path = stored[0] === '' ? stored[1] : `${stored[0]}/${stored[1]}`;
     const cached = this.#cache.get(path) ?? this.#olderCache.get(path);
     if (cached) return cached;
@@ -765,7 +765,7 @@ export class Trees implements TreeView {
     return split && isBelow(path, split.from) && isPlain(row) ? halvesOf(row, split).left : row;
   }
 
-  #decode(stored: Stored): Row {
+  #decode(stored: StoredRow): Row {
     const row = decodeRow(stored);
     if (stored[8]) this.#woken.add(row);
     return row;

@@ -10,18 +10,18 @@ import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
-import type { Parts } from '../round/parts.ts';
+import type { Deps } from '../round/parts.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Item } from './inventory.ts';
+import type { InventoryItem } from './inventory.ts';
 
 const BATCH_FILES_MAX = 200;
 /** Concurrent batches and large files. One that waits for a slow source does not stop the others. */
 const JOBS_MAX = 3;
 
 interface Job {
-  readonly items: readonly Item[];
+  readonly items: readonly InventoryItem[];
   readonly abort: AbortController;
 }
 
@@ -29,12 +29,12 @@ export class ArchiveFetcher {
   readonly #space: Workspace;
   readonly #archive: Archive;
   readonly #tasks: TaskQueue;
-  readonly #onEnd: (item: Item, error: MtError | null) => void;
+  readonly #onEnd: (item: InventoryItem, error: MtError | null) => void;
   /** The queued downloads by hash, in the order of priority. */
-  #queue = new Map<string, Item>();
+  #queue = new Map<string, InventoryItem>();
   readonly #jobs = new Set<Job>();
 
-  constructor({ space, archive }: Parts, tasks: TaskQueue, onEnd: (item: Item, error: MtError | null) => void) {
+  constructor({ space, archive }: Deps, tasks: TaskQueue, onEnd: (item: InventoryItem, error: MtError | null) => void) {
     this.#space = space;
     this.#archive = archive;
     this.#tasks = tasks;
@@ -58,7 +58,7 @@ export class ArchiveFetcher {
    * Makes these the only downloads, and deletes the partial files of all others. Call it from a task of the engine's
    * queue.
    */
-  async set(items: readonly Item[]): Promise<void> {
+  async set(items: readonly InventoryItem[]): Promise<void> {
     const { disk } = this.#space;
     this.#queue = new Map(items.map((item) => [item.hash, item]));
     for (const { items, abort } of this.#jobs) if (!items.every(({ hash }) => this.#queue.has(hash))) abort.abort();
@@ -95,8 +95,8 @@ export class ArchiveFetcher {
   async #run(job: Job): Promise<void> {
     const space = this.#space;
     const signal = AbortSignal.any([space.signal, job.abort.signal]);
-    const staged = new Map<Item, StagedContent>();
-    let errorOf: (item: Item) => MtError | null;
+    const staged = new Map<InventoryItem, StagedContent>();
+    let errorOf: (item: InventoryItem) => MtError | null;
     try {
       const errors = await this.#fetch(job.items, staged, signal);
       await this.#tasks.change(() => {
@@ -117,10 +117,10 @@ export class ArchiveFetcher {
 
   /** Fills `staged` with durable files. @returns the errors of single items. */
   async #fetch(
-    items: readonly Item[],
-    staged: Map<Item, StagedContent>,
+    items: readonly InventoryItem[],
+    staged: Map<InventoryItem, StagedContent>,
     signal: AbortSignal,
-  ): Promise<Map<Item, MtError>> {
+  ): Promise<Map<InventoryItem, MtError>> {
     const { disk, record } = this.#space;
     const { groupId } = record;
     const first = items[0]!;
@@ -132,7 +132,7 @@ export class ArchiveFetcher {
       );
       return new Map();
     }
-    const stage = (item: Item, bytes: Uint8Array, content: FetchedContent): void => {
+    const stage = (item: InventoryItem, bytes: Uint8Array, content: FetchedContent): void => {
       staged.set(item, { ...content, tree: null });
       disk.write(join(this.#directory, item.hash), bytes);
     };
@@ -149,7 +149,7 @@ export class ArchiveFetcher {
     return new Map([...errors].map(([index, error]) => [wanted[index]!, toMtError(error)]));
   }
 
-  #adopt({ hash, path, sizeBytes }: Item, { manifest, tree }: StagedContent): void {
+  #adopt({ hash, path, sizeBytes }: InventoryItem, { manifest, tree }: StagedContent): void {
     const space = this.#space;
     const staged = join(this.#directory, hash);
     const stat = space.disk.stat(staged);
@@ -172,10 +172,10 @@ export class ArchiveFetcher {
   }
 }
 
-function isSmall({ sizeBytes, treeBytes }: Item): boolean {
+function isSmall({ sizeBytes, treeBytes }: InventoryItem): boolean {
   return treeBytes === 0 && sizeBytes <= SMALL_FILE_BYTES_MAX;
 }
 
-function wantedOf({ fileName, hash, sizeBytes }: Item): WantedContent {
+function wantedOf({ fileName, hash, sizeBytes }: InventoryItem): WantedContent {
   return { fileName, hash, sizeBytes, basis: null };
 }

@@ -3,23 +3,23 @@
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Content } from '../../core/keeper-plan.ts';
-import { costOf } from '../../core/room.ts';
-import type { Listed } from '../../ports/trackers.ts';
+import { diskUsageOf } from '../../core/room.ts';
+import type { ListedVersion } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
-export interface Item extends Content {
+export interface InventoryItem extends Content {
   readonly hash: string;
   readonly path: string;
   /** Where the version is stored, or would be. */
   readonly place: 'folder' | 'archive';
 }
 
-export interface InventoryParts {
+export interface InventoryDeps {
   readonly space: Workspace;
   /** Offline keepers still count for --copies. */
   readonly countsOffline: boolean;
   readonly isSelected: (path: string) => boolean;
-  readonly isFetching: (place: Item['place'], path: string, hash: string) => boolean;
+  readonly isFetching: (place: InventoryItem['place'], path: string, hash: string) => boolean;
   /** The user put this file here, so a keeper does not evict it. */
   readonly isUsers: (row: Row) => boolean;
   readonly isHeldElsewhere: (hash: string) => boolean;
@@ -28,7 +28,7 @@ export interface InventoryParts {
 }
 
 export interface Inventory {
-  readonly items: Item[];
+  readonly items: InventoryItem[];
   /** Space that `usageOf` does not see: files that are still being hashed, and staged files whose name the disk refuses. */
   reservedBytes: number;
   /** Selected paths that wait for a version that the listing has a source for. */
@@ -47,8 +47,8 @@ export function isOutdated({ base, local, remote }: Row): boolean {
   return hasContent(local) && isSame(local, base?.local) && !isSame(local, remote);
 }
 
-export async function takeInventory(listing: readonly Listed[], parts: InventoryParts): Promise<Inventory> {
-  const { space } = parts;
+export async function buildInventory(listing: readonly ListedVersion[], deps: InventoryDeps): Promise<Inventory> {
+  const { space } = deps;
   const unlisted = space.trees.count('deferred').missing;
   const inventory: Inventory = { items: [], reservedBytes: 0, sourced: new Set(), unlisted };
   /** Holdings are by hash, so an archived file stands for one version only: a current one, or else the latest. */
@@ -62,15 +62,15 @@ export async function takeInventory(listing: readonly Listed[], parts: Inventory
     if (listed.isCurrent && row.state === 'deferred' && row.remote?.content === listed.hash) inventory.unlisted--;
     if (listed.isCurrent && row.state === 'deferred' && listed.seeders > 0) inventory.sourced.add(path);
     if (!listed.isCurrent && seen.has(listed.hash)) continue;
-    const isWanted = parts.isSelected(path) && space.policy.ignoredBy(path, listed.treeBytes > 0) === null;
+    const isWanted = deps.isSelected(path) && space.policy.ignoredBy(path, listed.treeBytes > 0) === null;
     if (!isWanted && (listed.isCurrent || space.archived.withContent(listed.hash).length === 0)) continue;
     seen.add(listed.hash);
-    const keepers = parts.countsOffline ? listed.keepers : listed.keepersOnline;
+    const keepers = deps.countsOffline ? listed.keepers : listed.keepersOnline;
     const version = { ...listed, path, keepers };
-    const item = listed.isCurrent ? currentItem(version, row, parts, inventory) : retiredItem(version, row, parts);
+    const item = listed.isCurrent ? currentItem(version, row, deps, inventory) : retiredItem(version, row, deps);
     if (item) inventory.items.push(item);
   }
-  inventory.items.push(...leftoversOf(listing, inventory.items, parts));
+  inventory.items.push(...leftoversOf(listing, inventory.items, deps));
   return inventory;
 }
 
@@ -78,13 +78,13 @@ export async function takeInventory(listing: readonly Listed[], parts: Inventory
  * Yields the archived contents that no item stands for: the trackers have forgotten them, or they are current and in
  * the folder too.
  */
-function* leftoversOf(listing: readonly Listed[], items: readonly Item[], parts: InventoryParts): Generator<Item> {
+function* leftoversOf(listing: readonly ListedVersion[], items: readonly InventoryItem[], deps: InventoryDeps): Generator<InventoryItem> {
   const known = new Map(
     listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),
   );
   const seen = new Set(items.flatMap(({ place, hash }) => (place === 'archive' ? hash : [])));
-  for (const page of parts.space.archived.pages(1_000)) {
-    for (const { path, local, fate, archivedAtMs, isVerified } of page) {
+  for (const page of deps.space.archived.pages(1_000)) {
+    for (const { path, local, disposition: fate, archivedAtMs, isVerified } of page) {
       const hash = local.content;
       const listed = known.get(hash);
       // Content that the group never received only expires.
@@ -98,31 +98,31 @@ function* leftoversOf(listing: readonly Listed[], items: readonly Item[], parts:
         treeBytes: 0,
         isCurrent: false,
       };
-      const here = parts.hasFailed(hash) ? 'pinned' : 'kept';
+      const here = deps.hasFailed(hash) ? 'pinned' : 'kept';
       yield { ...counts, ...version, hash, path, place: 'archive', here, retiredAtMs: archivedAtMs };
     }
   }
 }
 
-type Version = Omit<Item, 'here' | 'place'>;
+type Version = Omit<InventoryItem, 'here' | 'place'>;
 
-function currentItem(version: Version, row: Row, parts: InventoryParts, inventory: Inventory): Item | null {
-  const { space } = parts;
+function currentItem(version: Version, row: Row, deps: InventoryDeps, inventory: Inventory): InventoryItem | null {
+  const { space } = deps;
   const { hash, path } = version;
   // The listing and the change feed are of different revisions. Another plan follows.
   if (row.remote?.content !== hash) return null;
-  const isFetching = parts.isFetching('folder', path, hash);
+  const isFetching = deps.isFetching('folder', path, hash);
   if (isBlocked(row)) {
-    if (isFetching && row.problem!.retry === 'disk') inventory.reservedBytes += costOf(version);
-    return archivedItem(version, parts);
+    if (isFetching && row.problem!.retry === 'disk') inventory.reservedBytes += diskUsageOf(version);
+    return archivedItem(version, deps);
   }
-  const inFolder = (here: Item['here']): Item => ({ ...version, place: 'folder', here });
+  const inFolder = (here: InventoryItem['here']): InventoryItem => ({ ...version, place: 'folder', here });
   if (isSame(row.local, row.remote) && isSame(row.local, row.base?.local)) {
-    return inFolder(parts.isUsers(row) || parts.hasFailed(hash) ? 'pinned' : 'kept');
+    return inFolder(deps.isUsers(row) || deps.hasFailed(hash) ? 'pinned' : 'kept');
   }
   if (isFetching) return inFolder('fetching');
   if (row.local?.kind === 'unsettled' || isSame(row.local, row.remote)) {
-    if (!row.base) inventory.reservedBytes += costOf(version);
+    if (!row.base) inventory.reservedBytes += diskUsageOf(version);
     return inFolder('pinned');
   }
   const isEdited = row.local !== null && !isSame(row.local, row.base?.local);
@@ -130,32 +130,32 @@ function currentItem(version: Version, row: Row, parts: InventoryParts, inventor
   const isLocalChange = isSame(row.remote, row.base?.remote) && row.state !== 'deferred';
   if (isLocalChange && space.policy.mode === 'two-way') return inFolder('pinned');
   const isLocal = space.trees.holding(hash).length + space.archived.withContent(hash).length > 0;
-  const seeders = Math.max(version.seeders, Number(isLocal || parts.isHeldElsewhere(hash)));
+  const seeders = Math.max(version.seeders, Number(isLocal || deps.isHeldElsewhere(hash)));
   // A conflict is resolved only by a pull, so --copies does not apply to it.
   return { ...inFolder(null), seeders, keepers: isEdited ? 0 : version.keepers };
 }
 
-function retiredItem(version: Version, row: Row, parts: InventoryParts): Item {
+function retiredItem(version: Version, row: Row, deps: InventoryDeps): InventoryItem {
   if (isOutdated(row) && row.local!.content === version.hash)
     return {
       ...version,
       place: 'folder',
-      here: parts.isUsers(row) || parts.hasFailed(version.hash) ? 'pinned' : 'kept',
+      here: deps.isUsers(row) || deps.hasFailed(version.hash) ? 'pinned' : 'kept',
     };
-  return archivedItem(version, parts);
+  return archivedItem(version, deps);
 }
 
-function archivedItem(version: Version, parts: InventoryParts): Item {
+function archivedItem(version: Version, deps: InventoryDeps): InventoryItem {
   const { hash, path } = version;
-  const { archived, trees } = parts.space;
+  const { archived, trees } = deps.space;
   const files = archived.withContent(hash);
-  const item = (here: Item['here']): Item => ({ ...version, place: 'archive', here });
+  const item = (here: InventoryItem['here']): InventoryItem => ({ ...version, place: 'archive', here });
   if (files.length > 0) {
     // A tracker whose clock was behind must not shorten the retention.
     const retiredAtMs = version.retiredAtMs && Math.max(version.retiredAtMs, files[0]!.archivedAtMs);
-    return { ...item(parts.hasFailed(hash) ? 'pinned' : 'kept'), retiredAtMs };
+    return { ...item(deps.hasFailed(hash) ? 'pinned' : 'kept'), retiredAtMs };
   }
-  if (trees.holding(hash).length > 0 || parts.isHeldElsewhere(hash)) return item('pinned');
-  if (parts.isFetching('archive', path, hash)) return item('fetching');
-  return parts.hasFailed(hash) ? { ...item(null), seeders: 0 } : item(null);
+  if (trees.holding(hash).length > 0 || deps.isHeldElsewhere(hash)) return item('pinned');
+  if (deps.isFetching('archive', path, hash)) return item('fetching');
+  return deps.hasFailed(hash) ? { ...item(null), seeders: 0 } : item(null);
 }

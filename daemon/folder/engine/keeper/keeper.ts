@@ -10,24 +10,22 @@ import { backoffMs } from '../../../../codec/backoff.ts';
 import { type MtError, toMtError } from '../../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
-import { type Plan, planKeep } from '../../core/keeper-plan.ts';
-import { costOf, peakOf } from '../../core/room.ts';
+import { planKeep, type KeeperPlan } from '../../core/keeper-plan.ts';
 import type { SharedDisk, Tenant } from '../../core/shared-disk.ts';
-import type { Listed } from '../../ports/trackers.ts';
-import { hashBytesOf, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
+import { hashBytesOf, PAUSE_MS_PER_VERSION, type ListedVersion } from '../../ports/trackers.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { isKeeper } from '../../rules/settings.ts';
 import { findLosses } from '../apply/lost-versions.ts';
-import type { Parts } from '../round/parts.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Eviction } from './admissions.ts';
-import { Admissions } from './admissions.ts';
+import { type Eviction, Admissions } from './admissions.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
-import { type Item, isBlocked, isOutdated, takeInventory } from './inventory.ts';
+import { isBlocked, isOutdated, type InventoryItem, buildInventory } from './inventory.ts';
 import type { Shortfall } from './report.ts';
-import { Schedule } from './schedule.ts';
 import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
+import { diskUsageOf, peakDiskUsageOf } from '../../core/room.ts';
+import type { Deps } from '../round/parts.ts';
+import { PlanScheduler } from './schedule.ts';
 
 /** Without a limit, a change is followed by a plan within this time, or after ROUTINE_PAUSE. */
 const AFTER_CHANGE_MS = 30_000;
@@ -51,12 +49,12 @@ const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0, lo
 export class Keeper {
   shortfall = NO_SHORTFALL;
   readonly #space: Workspace;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #tasks: TaskQueue;
   readonly #isMoving: () => boolean;
   readonly #admissions: Admissions;
   readonly #archiveFetcher: ArchiveFetcher;
-  readonly #schedule: Schedule;
+  readonly #schedule: PlanScheduler;
   readonly #tenant: Tenant = { canPlan: () => this.#mayPlan(), requestPlan: () => this.#request() };
   /** By hash: failed downloads into the archive, and refused evictions. */
   readonly #failures = new Map<string, { path: string; error: MtError | null; untilMs: number }>();
@@ -78,12 +76,12 @@ export class Keeper {
   #lacksRetired = false;
   #disk = { revision: -1, untilMs: 0, isShort: false };
 
-  constructor(parts: Parts, tasks: TaskQueue, isMoving: () => boolean) {
-    this.#space = parts.space;
+  constructor(deps: Deps, tasks: TaskQueue, isMoving: () => boolean) {
+    this.#space = deps.space;
     this.#tasks = tasks;
     this.#isMoving = isMoving;
-    this.#schedule = new Schedule(parts.space.clock, () => void this.#run());
-    this.#parts = parts;
+    this.#schedule = new PlanScheduler(deps.space.clock, () => void this.#run());
+    this.#deps = deps;
     this.#admissions = new Admissions({
       isLimited: () => this.#isLimited(),
       onDeferred: () => this.#request(),
@@ -91,10 +89,10 @@ export class Keeper {
       isBehind: () => this.#isBehind() || (this.#space.settings.isStore === true && this.isBusy),
       lack: () => this.#lack(),
     });
-    this.#archiveFetcher = new ArchiveFetcher(parts, tasks, (item, error) => this.#onFetched(item, error));
-    parts.space.signal.addEventListener('abort', () => {
+    this.#archiveFetcher = new ArchiveFetcher(deps, tasks, (item, error) => this.#onFetched(item, error));
+    deps.space.signal.addEventListener('abort', () => {
       this.#schedule.cancel();
-      parts.space.ports.sharedDisk?.leave(this.#tenant);
+      deps.space.ports.sharedDisk?.leave(this.#tenant);
     });
     this.configure();
   }
@@ -105,7 +103,7 @@ export class Keeper {
   }
 
   /** Downloads into the archive that have failed. */
-  get troubles(): { path: string; message: string }[] {
+  get problems(): { path: string; message: string }[] {
     return [...this.#failures.values()].flatMap(({ path, error }) => (error ? { path, message: error.message } : []));
   }
 
@@ -125,22 +123,22 @@ export class Keeper {
   /** Schedules a plan after copies were made or lost, or a daemon came or went. */
   onSources(): void {
     const isUrgent = this.#hasLimits() || this.#lacksRetired || this.shortfall.short + this.shortfall.sourceless > 0;
-    if (isKeeper(this.#space.record)) this.#schedule.within(isUrgent ? 0 : AFTER_CHANGE_MS);
+    if (isKeeper(this.#space.record)) this.#schedule.requestWithin(isUrgent ? 0 : AFTER_CHANGE_MS);
   }
 
   /** Plans again if files were left out, since space may have been freed. The store looks for missed versions too. */
-  hurry(): void {
+  expedite(): void {
     if (this.#space.settings.isStore || this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
   }
 
   afterRound(): void {
     const { trees, record } = this.#space;
-    if (this.#isOverdue && this.#mayPlan()) this.#schedule.within(0);
-    const changes = `${trees.changeCount} ${this.#parts.archive.addedCount} ${this.#parts.evictor.outcomeCount}`;
+    if (this.#isOverdue && this.#mayPlan()) this.#schedule.requestWithin(0);
+    const changes = `${trees.changeCount} ${this.#deps.archive.addedCount} ${this.#deps.evictor.outcomeCount}`;
     if (!isKeeper(record) || changes === this.#seenChanges) return;
     this.#seenChanges = changes;
     this.onSources();
-    const isUnheld = (row: Row): boolean => isBlocked(row) && !this.#parts.holdings.has(row.remote!.content);
+    const isUnheld = (row: Row): boolean => isBlocked(row) && !this.#deps.holdings.has(row.remote!.content);
     const blocked = trees.withProblem().flatMap((row) => (isUnheld(row) ? row.remote!.content : []));
     if (blocked.some((hash) => !this.#blocked.has(hash))) this.#request();
     this.#blocked = new Set(blocked);
@@ -148,7 +146,7 @@ export class Keeper {
 
   #request(): void {
     this.#requested++;
-    if (isKeeper(this.#space.record)) this.#schedule.within(0);
+    if (isKeeper(this.#space.record)) this.#schedule.requestWithin(0);
   }
 
   #hasLimits(): boolean {
@@ -190,7 +188,7 @@ export class Keeper {
     return this.#isBehind() || (short === 0 && sourceless > 0) ? 'syncing' : null;
   }
 
-  #onFetched({ hash, path }: Item, error: MtError | null): void {
+  #onFetched({ hash, path }: InventoryItem, error: MtError | null): void {
     if (error && error.code !== 'CANCELLED') this.#noteFailure(hash, path, error.code, error);
     else this.#failures.delete(hash);
     if (!this.#archiveFetcher.isBusy) this.#request();
@@ -223,7 +221,7 @@ export class Keeper {
 
   async #run(): Promise<void> {
     const { record, signal } = this.#space;
-    const listing: Listed[] = [];
+    const listing: ListedVersion[] = [];
     this.#isOverdue = !this.#mayPlan();
     if (this.#isOverdue) return this.#schedule.finish(0);
     const nextMs = await this.#plan(listing).catch((error: unknown) => {
@@ -232,7 +230,7 @@ export class Keeper {
       return this.#followUp();
     });
     if (signal.aborted) return;
-    this.#schedule.within(nextMs);
+    this.#schedule.requestWithin(nextMs);
     this.#schedule.finish(Math.max(PAUSE_MS_MIN, listing.length * PAUSE_MS_PER_VERSION));
   }
 
@@ -241,7 +239,7 @@ export class Keeper {
    * @param listing is filled.
    * @returns the time until the next plan.
    */
-  async #plan(listing: Listed[]): Promise<number> {
+  async #plan(listing: ListedVersion[]): Promise<number> {
     const { record, trackers, clock } = this.#space;
     const pauseMs = this.#routineAtMs - clock.monotonicMs();
     if (pauseMs > 0 && this.#isRoutine()) return Math.min(pauseMs, IDLE_MS);
@@ -270,12 +268,12 @@ export class Keeper {
    * Plans from a listing, and starts the evictions and downloads.
    * @returns false if downloads wait for evictions, so that another plan must follow.
    */
-  async #apply(listing: readonly Listed[]): Promise<boolean> {
+  async #apply(listing: readonly ListedVersion[]): Promise<boolean> {
     const space = this.#space;
     const { disk, record } = space;
     const staging = `${disk.root}/${space.stagingDirectory}`;
     const staged = readStaging(space);
-    const inventory = await this.#takeInventory(listing, staged.resumable);
+    const inventory = await this.#buildInventory(listing, staged.resumable);
     const usage = usageOf(space);
     const usedBytes = usage.usedBytes + inventory.reservedBytes;
     const takenBytes = usedBytes + usage.releasedBytes + staged.bytes;
@@ -287,19 +285,19 @@ export class Keeper {
       contents: inventory.items,
       options: { ...record.keep, roomBytes },
       usedBytes,
-      nowMs: space.clock.surelyMs(),
+      nowMs: space.clock.lowerBoundMs(),
       salt: Number.parseInt(record.id.slice(0, 8), 16),
-      ...(sharedDisk && { neighbours: sharedDisk.take(this.#tenant), deficitBytes: deficitOf(disk) }),
+      ...(sharedDisk && { neighbours: sharedDisk.beginPlan(this.#tenant), deficitBytes: deficitOf(disk) }),
     });
     this.#lacksRetired = sharedDisk !== undefined && plan.retiredSourceless > 0;
-    if (plan.share) sharedDisk!.ask(this.#tenant, plan.share);
-    const evictedBytes = await this.#evictArchived(plan).finally(() => sharedDisk?.done(this.#tenant));
+    if (plan.share) sharedDisk!.reportPlan(this.#tenant, plan.share);
+    const evictedBytes = await this.#evictArchived(plan).finally(() => sharedDisk?.endPlan(this.#tenant));
     const cancelled = new Set(plan.cancel);
     const running = inventory.items.filter((item) => item.here === 'fetching' && !cancelled.has(item));
     const freeBytes = roomBytes - usedBytes - usage.releasedBytes + evictedBytes;
     const started = admit(
       plan.fetch,
-      running.reduce((free, item) => free - peakOf(item), freeBytes),
+      running.reduce((free, item) => free - peakDiskUsageOf(item), freeBytes),
     );
     await this.#start([...running, ...started], inventory.items, plan, staging);
     this.#bytesWhenFull = isFull && plan.fetch.length + running.length > 0 ? diskBytes : 0;
@@ -318,7 +316,7 @@ export class Keeper {
     return plan.evict.length + plan.cancel.length + usage.releasedBytes === 0;
   }
 
-  #takeInventory(listing: readonly Listed[], resumable: ReadonlySet<string>): ReturnType<typeof takeInventory> {
+  #buildInventory(listing: readonly ListedVersion[], resumable: ReadonlySet<string>): ReturnType<typeof buildInventory> {
     const space = this.#space;
     const { record } = space;
     const nowMs = this.#space.clock.monotonicMs();
@@ -329,7 +327,7 @@ export class Keeper {
     this.#disk.untilMs = 0;
     const isUnlimited = !this.#isLimited();
     const isOneOffline = record.keep.copies !== null && listing.some((one) => one.keepersOnline < one.keepers);
-    return takeInventory(listing, {
+    return buildInventory(listing, {
       space,
       countsOffline: this.#schedule.countsOffline(isOneOffline),
       isSelected: (path) => space.policy.isSelected(path) || space.trees.get(path).marks.deselected === 'stays',
@@ -343,13 +341,13 @@ export class Keeper {
         base!.remote.publisher === record.userId &&
         (record.mode === 'two-way' || space.contents.isUploaded(base!.local.content)),
       isHeldElsewhere: (hash) => space.ports.isHeldElsewhere(hash),
-      hasFailed: (hash) => this.#failures.has(hash) || this.#parts.evictor.isRefused(hash),
+      hasFailed: (hash) => this.#failures.has(hash) || this.#deps.evictor.isRefused(hash),
     });
   }
 
   /** Evicts the plan's archived versions. @returns the bytes that were freed. */
-  async #evictArchived({ evict }: Plan<Item>): Promise<number> {
-    const { space, evictor } = this.#parts;
+  async #evictArchived({ evict }: KeeperPlan<InventoryItem>): Promise<number> {
+    const { space, evictor } = this.#deps;
     const batch = evict.filter(({ content }) => content.place === 'archive').slice(0, BATCH_ITEMS_MAX);
     if (batch.length === 0) return 0;
     const answer = await space.trackers.checkContents(batch.map(({ content }) => hashBytesOf(content.hash)));
@@ -367,12 +365,12 @@ export class Keeper {
     for (const { content } of evictor.isBusy ? [] : left)
       this.#noteFailure(content.hash, content.path, 'LAST_COPY', null);
     const gone = batch.filter((eviction) => !left.includes(eviction));
-    return gone.reduce((bytes, { content }) => bytes + costOf(content), 0);
+    return gone.reduce((bytes, { content }) => bytes + diskUsageOf(content), 0);
   }
 
   /** Makes `fetched` the only downloads, and evicts files of the folder. */
-  async #start(fetched: readonly Item[], items: readonly Item[], plan: Plan<Item>, staging: string): Promise<void> {
-    const { space, fetcher } = this.#parts;
+  async #start(fetched: readonly InventoryItem[], items: readonly InventoryItem[], plan: KeeperPlan<InventoryItem>, staging: string): Promise<void> {
+    const { space, fetcher } = this.#deps;
     const { trees } = space;
     const inFolder = fetched.filter(({ place }) => place === 'folder');
     const admitted = new Map(inFolder.map(({ path, hash }) => [path, hash]));
@@ -407,10 +405,10 @@ export class Keeper {
 }
 
 /** Returns the planned downloads that fit now, before the evictions are done. None overtakes a more urgent one. */
-function admit(planned: readonly Item[], freeBytes: number): readonly Item[] {
+function admit(planned: readonly InventoryItem[], freeBytes: number): readonly InventoryItem[] {
   let left = freeBytes;
   const end = planned.findIndex((item) => {
-    left -= peakOf(item);
+    left -= peakDiskUsageOf(item);
     return left < 0;
   });
   return end < 0 ? planned : planned.slice(0, end);

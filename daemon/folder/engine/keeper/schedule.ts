@@ -6,7 +6,7 @@ const OFFLINE_MS = 60_000;
 /** Changes that arrive within this time share one plan. */
 const COALESCE_MS = 50;
 
-export class Schedule {
+export class PlanScheduler {
   readonly #run: () => void;
   readonly #clock: Clock;
   #timer: Timer | null = null;
@@ -23,7 +23,7 @@ export class Schedule {
   }
 
   /** Requests a plan within this time, or as soon after it as the pause allows. */
-  within(delayMs: number): void {
+  requestWithin(delayMs: number): void {
     const atMs = this.#clock.monotonicMs() + Math.max(COALESCE_MS, delayMs);
     if (atMs >= this.#dueAtMs) return;
     this.#dueAtMs = atMs;
@@ -40,7 +40,7 @@ export class Schedule {
     const nowMs = this.#clock.monotonicMs();
     this.#offlineSinceMs = isOneOffline ? (this.#offlineSinceMs ?? nowMs) : null;
     const leftMs = (this.#offlineSinceMs ?? nowMs) + OFFLINE_MS - nowMs;
-    if (isOneOffline && leftMs > 0) this.within(leftMs);
+    if (isOneOffline && leftMs > 0) this.requestWithin(leftMs);
     return leftMs > 0;
   }
 

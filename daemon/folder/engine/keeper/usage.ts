@@ -2,7 +2,7 @@
 
 import { decodeManifest } from '../../../../codec/content/manifest.ts';
 import type { Local } from '../../core/entries.ts';
-import { costOf } from '../../core/room.ts';
+import { diskUsageOf } from '../../core/room.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -19,12 +19,12 @@ export interface Usage {
 export function usageOf({ trees, archived, contents }: Workspace): Usage {
   const cost = ({ kind, content, size }: Pick<Local, 'kind' | 'content' | 'size'>): number => {
     const manifest = kind === 'bundle' ? contents.get(content)?.manifest : null;
-    return costOf({ sizeBytes: size, treeBytes: (manifest && decodeManifest(manifest).treeSize) ?? 0 });
+    return diskUsageOf({ sizeBytes: size, treeBytes: (manifest && decodeManifest(manifest).treeSize) ?? 0 });
   };
   const usage = { usedBytes: 0, releasedBytes: 0 };
   for (const held of trees.heldContents()) usage.usedBytes += cost(held);
   for (const page of archived.pages(1_000))
-    for (const { local, fate, isVerified } of page)
+    for (const { local, disposition: fate, isVerified } of page)
       usage[fate === 'evicted' && !isVerified ? 'releasedBytes' : 'usedBytes'] += cost(local);
   return usage;
 }

@@ -8,7 +8,7 @@
 // The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
-import type { Waiting } from '../../../../codec/control/folder-api.ts';
+import type { WaitingEntry } from '../../../../codec/control/folder-api.ts';
 import type { Reason } from '../../../../codec/errors.ts';
 import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
 import {
@@ -19,7 +19,7 @@ import {
   type Problem,
   type PurgeCheck,
   type Row,
-  type Unapplied,
+  type UnappliedGitignore,
 } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import type { PublishStep } from '../../core/steps.ts';
@@ -57,7 +57,7 @@ export class Confirmations {
    * Returns the `unapplied` mark that the entry had under its former name. Another member may have repaired the
    * .gitignore since.
    */
-  #markBeforeRename({ local }: Row): Unapplied | null {
+  #markBeforeRename({ local }: Row): UnappliedGitignore | null {
     if (!local?.inode || !this.#mayHaveUnapplied) return null;
     const rows = this.#space.trees.withInode(local.inode).filter((other) => other.local?.inode === local.inode);
     const marks = rows.map((other) => other.marks.unapplied);
@@ -107,16 +107,16 @@ export class Confirmations {
   }
 
   /** Yields the status entries of the waiting private files, whose rows have no problem. */
-  *troubles(): Generator<{ file: string } & Reason> {
+  *problems(): Generator<{ file: string } & Reason> {
     for (const { path, rule } of this.#exclusions.privateFiles.waiting()) {
       const reason = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
       yield { file: path, ...this.#withAdvice(reason) };
     }
   }
 
-  waiting(): Waiting[] {
+  waiting(): WaitingEntry[] {
     const uncovered = [...this.#exclusions.privateFiles.waiting()].map(
-      ({ path }): Waiting => ({ path, cause: 'uncovered' }),
+      ({ path }): WaitingEntry => ({ path, cause: 'uncovered' }),
     );
     const rows = this.#space.trees.withProblem().flatMap((row) => {
       const cause = row.problem!.code === CODE && this.#reasonOf(row)?.cause;
@@ -129,7 +129,7 @@ export class Confirmations {
    * Lets waiting entries sync. An entry with a second cause then waits for that one.
    * @param only those that the user was shown. Default: all. @returns all that it has released.
    */
-  confirm(only?: readonly Waiting[]): Waiting[] {
+  confirm(only?: readonly WaitingEntry[]): WaitingEntry[] {
     const { trees } = this.#space;
     const shown = only && new Map(only.map(({ path, cause }) => [path, cause]));
     const released = this.waiting().filter(({ path, cause }) => !shown || shown.get(path) === cause);
@@ -153,7 +153,7 @@ export class Confirmations {
     if (db.progress.purgeSeenAtMs !== undefined) db.progress.purgeSeenAtMs = Math.floor(clock.wallMs());
   }
 
-  #reasonOf(row: Row): { cause: Waiting['cause']; text: string } | null {
+  #reasonOf(row: Row): { cause: WaitingEntry['cause']; text: string } | null {
     const { unapplied, purge } = row.marks;
     const isNew = !row.remote && !isLostCopy(row);
     if (typeof unapplied === 'object' && isNew && this.#mayHaveUnapplied)

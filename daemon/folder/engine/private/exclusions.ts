@@ -1,10 +1,10 @@
 // What this folder ignores: what its rules and .gitignore files match, and its private files, which a rule has matched before.
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
-import { isBelow, isInsideSymlink, join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideSymlink, join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../../codec/tracker/tree-rpc.ts';
 import { directoriesAbove, isMissingMount } from '../../core/ancestors.ts';
-import { isSame, type Local, type Row, type Unapplied } from '../../core/entries.ts';
+import { isSame, type Local, type Row, type UnappliedGitignore } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { describeFlaw, flawOf, GITIGNORE, listGitignore } from '../../rules/gitignore.ts';
 import type { IgnoreRules, Rules } from '../../rules/ignore.ts';
@@ -12,7 +12,7 @@ import { type ExclusionRecord, INHERITED_MARK } from '../../rules/inheritance.ts
 import type { FolderContext } from '../base/folder-context.ts';
 import { Departures } from './departures.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
-import { coverAt, liftedBy, negatedBy, originOf, type Revision, revised } from './mark.ts';
+import { coverAt, liftedBy, negatedBy, originOf, type CoverRevision, reviseMark } from './mark.ts';
 import { PrivateFiles } from './private-files.ts';
 
 export class Exclusions {
@@ -41,13 +41,13 @@ export class Exclusions {
     const { table, lookBack } = this.privateFiles;
     const lift = rules && liftedBy(rules, this.#space.db.progress);
     // `cp -a *` makes a copy without the marker. The .gitignore files protect it only where their lines still match.
-    const ofRules: Revision = (cover, path) => {
+    const ofRules: CoverRevision = (cover, path) => {
       const isUnmatched = cover.source === 'gitignore' && (cover.isLost || originOf(cover, path) !== path);
       return isUnmatched || cover.source === 'local' || cover.source === 'group' ? cover : [];
     };
     const marks = [...table.byPath()].flatMap(([path, known]) => {
-      const mark = lift ? revised(known, path, lift) : known;
-      return [mark, mark && revised(mark, path, ofRules)].flatMap((value, index) =>
+      const mark = lift ? reviseMark(known, path, lift) : known;
+      return [mark, mark && reviseMark(mark, path, ofRules)].flatMap((value, index) =>
         value ? { kind: INHERITED_MARK, path, value, isOfRule: index === 1 } : [],
       );
     });
@@ -140,7 +140,7 @@ export class Exclusions {
     const { trees } = this.#space;
     // After a new rule or a directory's move, the row of an unchanged entry is still synced.
     if (base && trees.get(path).state === 'synced') trees.setState(path, 'dirty');
-    if (lastName(path) === '.git') this.gitignores.onGitRoot(parentOf(path));
+    if (leafName(path) === '.git') this.gitignores.onGitRoot(parentOf(path));
     this.privateFiles.onIgnored(path, isDirectory);
     if (!base) this.privateFiles.onSeenInside(path, isDirectory);
   }
@@ -199,7 +199,7 @@ export class Exclusions {
   /**
    * Returns why a .gitignore above the path cannot be applied whole, now or before a change that has not been scanned.
    */
-  flawAbove(path: string): Unapplied | null {
+  flawAbove(path: string): UnappliedGitignore | null {
     const mayHaveFormer =
       this.#space.db.progress.hasUsedGitignore || this.gitignores.records.all.size > 0 || this.gitignores.hasChanges;
     if (!this.usesGitignore && !(mayHaveFormer && this.privateFiles.lookBack.isActive)) return null;
@@ -230,7 +230,7 @@ export class Exclusions {
    */
   awaitsGitignore(path: string): boolean {
     const { trees, hasMarker } = this.#space;
-    if (!this.#rules?.usesGitignore || !hasMarker || lastName(path) === GITIGNORE) return false;
+    if (!this.#rules?.usesGitignore || !hasMarker || leafName(path) === GITIGNORE) return false;
     return directoriesAbove(path).some((directory) => {
       const { base, local, remote, state } = trees.get(join(directory, GITIGNORE));
       if (remote?.kind !== 'file' || state === 'ignored' || isSame(local, remote)) return false;

@@ -7,8 +7,8 @@ import { INHERITED_MARK } from '../../rules/inheritance.ts';
 import type { FolderDb } from '../database/folder-db.ts';
 import { PathRecords } from '../database/path-records.ts';
 import { coversOfLines } from './look-back.ts';
-import { type Cover, coverAt, type Mark, merged, transferred, UNREAD } from './mark.ts';
-import type { Identity, MarkTable } from './mark-table.ts';
+import { type Cover, coverAt, type PrivateMark, mergeCovers, transferCover, UNREAD } from './mark.ts';
+import type { DirectoryId, MarkTable } from './mark-table.ts';
 
 /**
  * Maps an old record's cause to a rule source. The record did not name whose rule it had; `liftedBy` derives that from
@@ -30,15 +30,15 @@ export function importMarks(db: FolderDb, table: MarkTable): void {
     records.deleteIf(() => true);
     return all;
   };
-  const add = (path: string, isDirectory: boolean, added: readonly Cover[], directory?: Identity): void => {
-    const covers = merged([...added, ...(table.at(path)?.covers ?? [])]);
+  const add = (path: string, isDirectory: boolean, added: readonly Cover[], directory?: DirectoryId): void => {
+    const covers = mergeCovers([...added, ...(table.at(path)?.covers ?? [])]);
     if (covers.length > 0) table.set(path, { covers, isDirectory }, directory ?? null);
     delete db.progress.rulesOfMarks;
   };
-  for (const [path, { covers, isDirectory }] of take<Mark>(INHERITED_MARK)) add(path, isDirectory, covers);
+  for (const [path, { covers, isDirectory }] of take<PrivateMark>(INHERITED_MARK)) add(path, isDirectory, covers);
   for (const [path, reasons] of take<Retained | Retained[]>('retained'))
     for (const { rule, origin, isDirectory, cause } of [reasons].flat()) {
-      const cover = transferred(coverAt(origin, isDirectory, { source: SOURCES[cause], rule }), origin, path);
+      const cover = transferCover(coverAt(origin, isDirectory, { source: SOURCES[cause], rule }), origin, path);
       add(path, isDirectory, [cause === 'uncovered' ? { ...cover, isLost: true } : cover]);
     }
   for (const [path, sets] of take<[directory: string, patterns: string[]][][]>('unread'))

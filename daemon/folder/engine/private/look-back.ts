@@ -11,7 +11,7 @@ import { isPathRule, matches } from '../../rules/path-rules.ts';
 import type { FolderContext } from '../base/folder-context.ts';
 import { PathRecords } from '../database/path-records.ts';
 import type { GitignoreFiles } from './gitignore-files.ts';
-import { type Cover, coverAt, coversFor, coversInside, transferred, UNREAD } from './mark.ts';
+import { type Cover, coverAt, coversFor, coversInside, transferCover, UNREAD } from './mark.ts';
 import type { MarkTable } from './mark-table.ts';
 
 interface Move {
@@ -94,7 +94,7 @@ export class LookBack {
             .filter(({ rule }) => !(wasIgnored && matches(rule, root, true)))
             .map((match) => coverAt(origin, isOfDirectory, match)),
         ];
-        for (const cover of found) covers.push(transferred(cover, origin, path));
+        for (const cover of found) covers.push(transferCover(cover, origin, path));
       }
     }
     for (const former of hasChanges ? [rules, ...this.formerRules] : this.formerRules)

@@ -1,11 +1,11 @@
 // Stores each private mark under two keys: its path, which survives a copy of the folder, and its name in its directory, which survives any
 // move. The marks are held in memory. `flush` writes them in chunks, because one rule may mark 100,000 files.
 
-import { isBelow, join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { NO_BIRTH } from '../../core/entries.ts';
 import type { FolderDb } from '../database/folder-db.ts';
-import { isSameMark, type Mark, merged } from './mark.ts';
+import { isSameMark, type PrivateMark, mergeCovers } from './mark.ts';
 
 const CHUNK_MARKS = 500;
 /**
@@ -14,7 +14,7 @@ const CHUNK_MARKS = 500;
  */
 const DIRECTORIES_PER_PATH_MAX = 8;
 
-export interface Identity {
+export interface DirectoryId {
   readonly inode: string;
   readonly birth: string;
 }
@@ -25,13 +25,13 @@ interface Place {
   readonly key: string;
   /** Where the directory was last seen. */
   path: string;
-  readonly marks: Map<string, Mark>;
+  readonly marks: Map<string, PrivateMark>;
 }
 
 /** The keys of a directory's places. */
 interface Keys {
   readonly parent: string;
-  readonly directory: Identity | null;
+  readonly directory: DirectoryId | null;
   readonly own: string;
   /** The directory's key while its identity is unknown. */
   readonly unknown: string;
@@ -43,7 +43,7 @@ export class MarkTable {
   /** For each changed place, the index of its first mark that is not stored. */
   readonly #unflushed = new Map<Place, number>();
   /** The mark that was set last. Neighbours mostly have equal marks, and then share one object. */
-  #latest: Mark | null = null;
+  #latest: PrivateMark | null = null;
   /** The keys of the directory that last got a mark. */
   #keys: Keys | null = null;
 
@@ -55,15 +55,15 @@ export class MarkTable {
     return this.#places.size === 0;
   }
 
-  at(path: string): Mark | undefined {
-    return this.#places.get(parentOf(path))?.marks.get(lastName(path));
+  at(path: string): PrivateMark | undefined {
+    return this.#places.get(parentOf(path))?.marks.get(leafName(path));
   }
 
-  marksIn(directory: string): [name: string, mark: Mark][] {
+  marksIn(directory: string): [name: string, mark: PrivateMark][] {
     return [...(this.#places.get(directory)?.marks ?? [])];
   }
 
-  *byPath(): Generator<[path: string, mark: Mark]> {
+  *byPath(): Generator<[path: string, mark: PrivateMark]> {
     for (const { key, path, marks } of this.#places.values())
       if (key === path) for (const [name, mark] of marks) yield [join(path, name), mark];
   }
@@ -73,18 +73,18 @@ export class MarkTable {
    * @param mark null removes it.
    * @param directory the entry's parent; null if unknown.
    */
-  set(path: string, mark: Mark | null, directory: Identity | null): void {
+  set(path: string, mark: PrivateMark | null, directory: DirectoryId | null): void {
     if (this.#keys?.parent !== parentOf(path) || this.#keys.directory !== directory)
       this.#keys = keysOf(parentOf(path), directory);
     const { parent, own, unknown } = this.#keys;
-    const name = lastName(path);
+    const name = leafName(path);
     this.#set(parent, parent, name, mark);
     if (parent !== '') this.#set(own, parent, name, mark);
     if (directory) this.#set(unknown, parent, name, null);
   }
 
   /** Changes every mark under both keys. */
-  revise(change: (mark: Mark, path: string, directory: Identity | null) => Mark | null): void {
+  revise(change: (mark: PrivateMark, path: string, directory: DirectoryId | null) => PrivateMark | null): void {
     for (const { key, path, marks } of this.#places.values()) {
       const directory = key === path ? null : identityOf(key);
       for (const [name, mark] of marks) this.#set(key, path, name, change(mark, join(path, name), directory));
@@ -96,7 +96,7 @@ export class MarkTable {
    * one's inode.
    * @returns where it was last seen, if it has marks.
    */
-  onFound(path: string, directory: Identity): string | undefined {
+  onFound(path: string, directory: DirectoryId): string | undefined {
     const place = directory.birth === NO_BIRTH ? undefined : this.#places.get(keyOf(directory));
     const former = place?.path;
     if (place) this.#bring(place, path);
@@ -104,12 +104,12 @@ export class MarkTable {
   }
 
   /** Returns the directories that have marks. */
-  directories(): (Identity & { readonly path: string })[] {
+  directories(): (DirectoryId & { readonly path: string })[] {
     return [...this.#places.values()].flatMap(({ key, path }) => (key === path ? [] : { ...identityOf(key), path }));
   }
 
   /** Carries along the marks of a renamed directory's descendants too, since a scan may not reach them. */
-  onMoved(from: string, to: string, hasLeft: (path: string, directory: Identity) => boolean): void {
+  onMoved(from: string, to: string, hasLeft: (path: string, directory: DirectoryId) => boolean): void {
     for (const place of [...this.#places.values()]) {
       const { key, path } = place;
       if (key !== path && (path === from || isBelow(path, from)) && hasLeft(path, identityOf(key)))
@@ -148,7 +148,7 @@ export class MarkTable {
     const query = this.#db.sql.prepare('SELECT place, path, marks FROM private_marks ORDER BY place, chunk').raw();
     for (const [key, path, chunk] of query.all() as [string, string, string][]) {
       const { marks } = this.#placeOf(key, path);
-      for (const [mark, names] of JSON.parse(chunk) as [Mark, string[]][])
+      for (const [mark, names] of JSON.parse(chunk) as [PrivateMark, string[]][])
         for (const name of names) marks.set(name, mark);
     }
   }
@@ -159,7 +159,7 @@ export class MarkTable {
     for (const [name, mark] of place.marks) {
       const known = this.#places.get(path)?.marks.get(name);
       if (known !== mark)
-        this.#set(path, path, name, known ? { ...mark, covers: merged([...known.covers, ...mark.covers]) } : mark);
+        this.#set(path, path, name, known ? { ...mark, covers: mergeCovers([...known.covers, ...mark.covers]) } : mark);
     }
   }
 
@@ -167,7 +167,7 @@ export class MarkTable {
     return getOrInsert(this.#places, key, () => ({ key, path, marks: new Map() }));
   }
 
-  #set(key: string, path: string, name: string, mark: Mark | null): void {
+  #set(key: string, path: string, name: string, mark: PrivateMark | null): void {
     const known = this.#places.get(key)?.marks.get(name) ?? null;
     if (isSameMark(known, mark)) return;
     const place = this.#placeOf(key, path);
@@ -178,16 +178,16 @@ export class MarkTable {
   }
 }
 
-function keyOf({ birth, inode }: Identity): string {
+function keyOf({ birth, inode }: DirectoryId): string {
   return `/${birth}/${inode}`;
 }
 
-function keysOf(parent: string, directory: Identity | null): Keys {
+function keysOf(parent: string, directory: DirectoryId | null): Keys {
   const unknown = keyOf({ birth: '', inode: parent });
   return { parent, directory, own: directory ? keyOf(directory) : unknown, unknown };
 }
 
-function identityOf(key: string): Identity {
+function identityOf(key: string): DirectoryId {
   const [, birth, inode] = key.split('/');
   return { birth: birth!, inode: inode! };
 }

@@ -1,11 +1,11 @@
 // A private mark: the record that this computer has ignored an entry, with each rule that has covered it. Each cover is
 // lifted separately, or the removal of one rule would publish a file that another one was meant to keep private.
 
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
-import type { IgnoreRules, Match } from '../../rules/ignore.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
+import type { IgnoreRules, RuleMatch } from '../../rules/ignore.ts';
 import { Matcher } from '../../rules/matcher.ts';
 
-export interface Cover extends Match {
+export interface Cover extends RuleMatch {
   /** The origin, which is the last path that the rule matched, is in this directory. So all `*.o` there have equal covers. */
   readonly parent: string;
   /** The origin's name, if that differs from the marked entry's. */
@@ -17,7 +17,7 @@ export interface Cover extends Match {
   readonly pattern?: string;
 }
 
-export interface Mark {
+export interface PrivateMark {
   /** Invariant: not empty. */
   readonly covers: readonly Cover[];
   readonly isDirectory: boolean;
@@ -35,14 +35,14 @@ export const UNREAD = '.';
 export const SEEN = '\u0001';
 
 /** A function that returns the covers that replace one cover. */
-export type Revision = (cover: Cover, path: string, mark: Mark) => Cover | readonly Cover[];
+export type CoverRevision = (cover: Cover, path: string, mark: PrivateMark) => Cover | readonly Cover[];
 
-export function coverAt(origin: string, isDirectory: boolean, { source, rule }: Match): Cover {
+export function coverAt(origin: string, isDirectory: boolean, { source, rule }: RuleMatch): Cover {
   return { source, rule, parent: parentOf(origin), isDirectory };
 }
 
 /** Reports whether two marks are equal. It compares field by field, because one scan may compare 100,000 marks. */
-export function isSameMark(a: Mark | null, b: Mark | null): boolean {
+export function isSameMark(a: PrivateMark | null, b: PrivateMark | null): boolean {
   if (a === b || !a || !b) return a === b;
   const isSameEntry = a.isDirectory === b.isDirectory && a.absentSinceMs === b.absentSinceMs;
   return (
@@ -59,19 +59,19 @@ function isSameCover(a: Cover, b: Cover): boolean {
 }
 
 export function originOf({ parent, name }: Cover, path: string): string {
-  return join(parent, name ?? lastName(path));
+  return join(parent, name ?? leafName(path));
 }
 
 /** Adapts a cover of the entry at `from` to the entry at `to`. Its origin stays. */
-export function transferred(cover: Cover, from: string, to: string): Cover {
-  return lastName(from) === lastName(to) ? cover : { name: lastName(from), ...cover };
+export function transferCover(cover: Cover, from: string, to: string): Cover {
+  return leafName(from) === leafName(to) ? cover : { name: leafName(from), ...cover };
 }
 
 /**
  * Returns the covers that apply to an entry of this kind. `build/` has never covered a file that takes the directory's
  * name.
  */
-export function coversFor(mark: Mark | null | undefined, isDirectory: boolean): readonly Cover[] {
+export function coversFor(mark: PrivateMark | null | undefined, isDirectory: boolean): readonly Cover[] {
   if (!mark?.isDirectory || isDirectory) return mark?.covers ?? [];
   return mark.covers.filter(({ rule, name }) => name !== undefined || !lineOf(rule).endsWith('/'));
 }
@@ -86,7 +86,7 @@ export function coversInside(rules: IgnoreRules, directory: string): Cover[] {
  * Deduplicates covers. A later cover replaces an earlier one of the same rule. A .gitignore line is the same rule after
  * its file has moved.
  */
-export function merged(covers: readonly Cover[]): readonly Cover[] {
+export function mergeCovers(covers: readonly Cover[]): readonly Cover[] {
   if (covers.length < 2) return covers;
   if (covers.every((cover) => isSameCover(cover, covers[0]!))) return covers.slice(-1);
   const byRule = new Map<string, Cover>();
@@ -102,19 +102,19 @@ function lineOf(gitignoreRule: string): string {
   return gitignoreRule.split(' (', 1)[0]!;
 }
 
-export function revised(mark: Mark, path: string, revision: Revision): Mark | null {
-  const covers = merged(mark.covers.flatMap((cover) => revision(cover, path, mark)));
+export function reviseMark(mark: PrivateMark, path: string, revision: CoverRevision): PrivateMark | null {
+  const covers = mergeCovers(mark.covers.flatMap((cover) => revision(cover, path, mark)));
   return covers.length > 0 ? { ...mark, covers } : null;
 }
 
 /**
  * Returns a predicate for whether these `!` rules, given without the `!`, name the marked entry or the cover's origin.
  */
-export function negatedBy(patterns: readonly string[]): (...cover: Parameters<Revision>) => boolean {
+export function negatedBy(patterns: readonly string[]): (...cover: Parameters<CoverRevision>) => boolean {
   const matcher = new Matcher(patterns);
   return (cover, path, { isDirectory }) =>
     cover.pattern === undefined &&
-    Boolean(matcher.judge(path, isDirectory) || matcher.judge(originOf(cover, path), cover.isDirectory));
+    Boolean(matcher.match(path, isDirectory) || matcher.match(originOf(cover, path), cover.isDirectory));
 }
 
 /**
@@ -125,7 +125,7 @@ export function negatedBy(patterns: readonly string[]): (...cover: Parameters<Re
 export function liftedBy(
   rules: IgnoreRules,
   known: { readonly negations?: readonly string[]; readonly localNegations?: readonly string[] },
-): Revision {
+): CoverRevision {
   const added = (source: 'group' | 'local', before: readonly string[] = []): ReturnType<typeof negatedBy> =>
     negatedBy(rules.negationsOf(source).filter((pattern) => !before.includes(pattern)));
   const isNegatedByGroup = added('group', known.negations);

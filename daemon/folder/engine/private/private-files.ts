@@ -6,7 +6,7 @@
 //                      │           └─▶ ends by --confirm, by lifting, or because the group has the entry as it is
 //                      └─▶ ends when each rule was lifted, or after 30 days' absence
 
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { DAY_MS } from '../../../../codec/time.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
@@ -28,16 +28,16 @@ import {
   coversFor,
   coversInside,
   liftedBy,
-  type Mark,
-  merged,
+  type PrivateMark,
+  mergeCovers,
   originOf,
-  type Revision,
-  revised,
+  type CoverRevision,
+  reviseMark,
   SEEN,
-  transferred,
+  transferCover,
   UNREAD,
 } from './mark.ts';
-import { type Identity, MarkTable } from './mark-table.ts';
+import { type DirectoryId, MarkTable } from './mark-table.ts';
 
 const ABSENCE_MS_MAX = 30 * DAY_MS;
 
@@ -56,7 +56,7 @@ export class PrivateFiles {
   /** The waiting entries by inode, so that an entry goes on waiting under a new name. */
   readonly #waitingEntries: PathRecords<WaitingEntry>;
   /** The directory whose entries are being marked. */
-  #directory: { readonly path: string; readonly identity: Identity | null } | null = null;
+  #directory: { readonly path: string; readonly identity: DirectoryId | null } | null = null;
 
   constructor(space: FolderContext, gitignores: GitignoreFiles) {
     this.#space = space;
@@ -87,8 +87,8 @@ export class PrivateFiles {
     this.lookBack.formerRules = former.filter(({ usesGitignore }) => usesGitignore);
   }
 
-  revise(revision: Revision): void {
-    this.table.revise((mark, path) => revised(mark, path, revision));
+  revise(revision: CoverRevision): void {
+    this.table.revise((mark, path) => reviseMark(mark, path, revision));
   }
 
   /**
@@ -100,7 +100,7 @@ export class PrivateFiles {
     return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
       const known = this.table.at(level);
       const mark =
-        known && rules !== this.#rules ? revised(known, level, liftedBy(rules, this.#space.db.progress)) : known;
+        known && rules !== this.#rules ? reviseMark(known, level, liftedBy(rules, this.#space.db.progress)) : known;
       const marked = coversFor(mark, isLevelDirectory);
       const covers = marked.length > 0 ? marked : this.lookBack.covers(rules, level, isLevelDirectory);
       return (covers.find(({ isLost }) => !isLost) ?? covers[0])?.rule ?? null;
@@ -115,7 +115,7 @@ export class PrivateFiles {
     const known = this.table.at(path)?.covers ?? [];
     // Temporary files and a keeper's files need a mark only once their rule has stopped matching.
     const isKeeper = this.#space.record.mode === 'receive' && known.length === 0;
-    const covers = merged([...this.lookBack.covers(this.#rules, path, isDirectory), ...known, ...present]).filter(
+    const covers = mergeCovers([...this.lookBack.covers(this.#rules, path, isDirectory), ...known, ...present]).filter(
       (cover) => !((isKeeper || cover.source === 'built-in') && present.includes(cover)),
     );
     if (covers.length + known.length > 0) this.#set(path, covers.length > 0 ? { covers, isDirectory } : null);
@@ -136,7 +136,7 @@ export class PrivateFiles {
     this.add(
       path,
       isDirectory,
-      covers.map((cover) => transferred(cover, known.path, path)),
+      covers.map((cover) => transferCover(cover, known.path, path)),
     );
   }
 
@@ -151,7 +151,7 @@ export class PrivateFiles {
   /** Records an entry that the group lacks, if a .gitignore line covers a directory above it. The entry may be absent when the line goes. */
   onSeenInside(path: string, isDirectory: boolean): void {
     if (!this.#space.db.progress.hasUsedGitignore || fixedRuleOf(path)) return;
-    const seen = join(parentOf(path), SEEN + lastName(path));
+    const seen = join(parentOf(path), SEEN + leafName(path));
     const lines = this.#coversAbove(seen).filter(({ source }) => source === 'gitignore');
     this.add(seen, isDirectory, lines);
   }
@@ -164,7 +164,7 @@ export class PrivateFiles {
 
   add(path: string, isDirectory: boolean, covers: readonly Cover[]): void {
     if (covers.length > 0)
-      this.#set(path, { covers: merged([...(this.table.at(path)?.covers ?? []), ...covers]), isDirectory });
+      this.#set(path, { covers: mergeCovers([...(this.table.at(path)?.covers ?? []), ...covers]), isDirectory });
   }
 
   /** Gives an entry the covers of its marked ancestors, which may end before it. */
@@ -278,7 +278,7 @@ export class PrivateFiles {
     if (!known?.covers.some(isLost)) return false;
     this.#set(
       path,
-      revised(known, path, (cover) => (isLost(cover) ? { ...cover, isLost: true } : cover)),
+      reviseMark(known, path, (cover) => (isLost(cover) ? { ...cover, isLost: true } : cover)),
     );
     this.#unruled.add(path);
     const mark = this.#uncoveredAt(path);
@@ -309,7 +309,7 @@ export class PrivateFiles {
     const listings = new Map<string, Set<string> | undefined>();
     this.table.revise((mark, path, directory) => {
       const parent = parentOf(path);
-      const name = lastName(path);
+      const name = leafName(path);
       const names = getOrInsert(listings, parent, () => this.#namesIn(parent));
       if (!names || names.has(name) || name === UNREAD) return mark;
       if (directory && directory.birth !== this.#identityOf(parent)?.birth) return mark;
@@ -324,7 +324,7 @@ export class PrivateFiles {
 
   #coversAbove(path: string): Cover[] {
     return directoriesAbove(path).flatMap((above) =>
-      (this.table.at(above)?.covers ?? []).map((cover) => transferred(cover, above, path)),
+      (this.table.at(above)?.covers ?? []).map((cover) => transferCover(cover, above, path)),
     );
   }
 
@@ -343,7 +343,7 @@ export class PrivateFiles {
   }
 
   /** Returns the path's mark, if nothing else keeps it private. */
-  #uncoveredAt(path: string): Mark | null {
+  #uncoveredAt(path: string): PrivateMark | null {
     const mark = this.table.at(path);
     if (!mark || mark.covers.some((cover) => this.#mayHold(cover, path))) return null;
     const isCovered =
@@ -378,11 +378,11 @@ export class PrivateFiles {
     }
   }
 
-  #set(path: string, mark: Mark | null): void {
+  #set(path: string, mark: PrivateMark | null): void {
     this.table.set(path, mark, this.#identityOf(parentOf(path)));
   }
 
-  #identityOf(path: string): Identity | null {
+  #identityOf(path: string): DirectoryId | null {
     if (this.#directory?.path !== path) {
       const stat = this.#stat(path);
       this.#directory = { path, identity: stat?.kind === 'directory' ? stat : null };

@@ -5,7 +5,7 @@ import { parentOf } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
-  isAsBundled,
+  isUnchangedBundlePart,
   isDelayedEviction,
   isLostCopy,
   isSame,
@@ -14,21 +14,21 @@ import {
   mayBeLostCopy,
   type Row,
 } from '../../core/entries.ts';
-import { reconcile, unconfirmed } from '../../core/reconcile.ts';
+import { reconcile, unconfirmedBase } from '../../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
-import { attempt } from '../apply/attempt.ts';
+import { attemptOnDisk } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
 import { hasPurgedMember, inPurgedBundles, suspectedOf } from '../bundles/origins.ts';
 import { noteSucceededBundles } from '../bundles/successors.ts';
-import { Strays } from '../scan/strays.ts';
+import { UnscannableEntries } from '../scan/strays.ts';
 import { isFormerDirectory, markOfFormer } from '../workspace/former-directories.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Stepper } from './directory-moves.ts';
-import { askAboutCopies } from './old-copies.ts';
-import type { Parts } from './parts.ts';
+import { checkOldCopies } from './old-copies.ts';
+import type { Deps } from './parts.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;
@@ -36,45 +36,45 @@ const STEPS_PER_ROW_MAX = 80;
  * Clears the marks of a possibly lost entry once the group has it. They would otherwise pass to the next entry at its
  * path.
  */
-const NO_DOUBT = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
+const VERIFIED_MARKS = { lost: undefined, unverified: undefined, listedAtMs: undefined } as const;
 
 /**
  * Reconciles one batch of rows, and commits their steps.
  * @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones.
  * @returns the published paths that only wait for the feed's echo.
  */
-export async function runBatch(parts: Parts, removals: boolean): Promise<string[]> {
-  await parts.guard.review();
-  return await new Batch(parts, removals).run();
+export async function runBatch(deps: Deps, removals: boolean): Promise<string[]> {
+  await deps.guard.review();
+  return await new Batch(deps, removals).run();
 }
 
 /** Records the feed's echo of a commit. It changes nothing on the disk, so it needs no checkpoint first. A row with another step stays dirty. */
-export function recordEcho(parts: Parts, paths: readonly string[]): void {
-  new Batch(parts, false).recordEcho(paths);
+export function recordEcho(deps: Deps, paths: readonly string[]): void {
+  new Batch(deps, false).recordEcho(paths);
 }
 
 class Batch {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #removals: boolean;
-  readonly #asked: Row[] = [];
+  readonly #unverified: Row[] = [];
   /** Files that are published unless their content was purged. */
   readonly #suspects: Row[] = [];
   /** The files of a bundle that this batch unpacks, wherever they are now. They come next and end the commit, or the group could lack them meanwhile. */
   #followers: string[] | null = null;
-  readonly #strays: Strays;
+  readonly #strays: UnscannableEntries;
   /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
   #hasStalePart = false;
   /** A rename of the user's is overruled, which ends the batch. Once the directory has the group's name, only its stored mark shows that. */
   #needsCheckpoint = false;
 
-  constructor(parts: Parts, removals: boolean) {
-    this.#parts = parts;
+  constructor(deps: Deps, removals: boolean) {
+    this.#deps = deps;
     this.#removals = removals;
-    this.#strays = new Strays(parts.space);
+    this.#strays = new UnscannableEntries(deps.space);
   }
 
   async run(): Promise<string[]> {
-    const { space, publisher, preconditions, guard, directoryMoves } = this.#parts;
+    const { space, publisher, preconditions, guard, directoryMoves } = this.#deps;
     preconditions.reset();
     space.inUse.reset();
     const stepper: Stepper = {
@@ -87,13 +87,13 @@ class Batch {
     let published: string[] = [];
     if (guard.admitsCommit() && !this.#hasStalePart) published = await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
-    if (this.#asked.length > 0) await askAboutCopies(this.#parts, this.#asked);
+    if (this.#unverified.length > 0) await checkOldCopies(this.#deps, this.#unverified);
     if (this.#suspects.length > 0) await this.#checkSuspects();
     return published;
   }
 
   recordEcho(paths: readonly string[]): void {
-    const { space, preconditions } = this.#parts;
+    const { space, preconditions } = this.#deps;
     preconditions.reset();
     space.inUse.reset();
     for (const path of paths) {
@@ -103,7 +103,7 @@ class Batch {
   }
 
   async #reconcileRows(): Promise<void> {
-    const { space } = this.#parts;
+    const { space } = this.#deps;
     const state = this.#removals ? 'removing' : 'dirty';
     const rows = space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC');
     await noteSucceededBundles(space, rows);
@@ -120,11 +120,11 @@ class Batch {
   }
 
   get #isOver(): boolean {
-    return this.#parts.publisher.isFull || this.#needsCheckpoint;
+    return this.#deps.publisher.isFull || this.#needsCheckpoint;
   }
 
   async #pause(): Promise<void> {
-    const { space, preconditions } = this.#parts;
+    const { space, preconditions } = this.#deps;
     await space.pause();
     preconditions.reset();
     space.inUse.reset();
@@ -135,14 +135,14 @@ class Batch {
    * its directories, or else for the scan's end.
    */
   #awaitsScan(row: Row): boolean {
-    const { fullScan, trees } = this.#parts.space;
+    const { fullScan, trees } = this.#deps.space;
     // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its turn comes.
     if (fullScan.isOfNewFolder && !row.base && !row.remote && fullScan.isUnread(row.path)) {
       trees.update(row.path, { state: 'unsettled' });
       return true;
     }
     const sources = formerRows(row, trees);
-    if ([row, ...sources].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
+    if ([row, ...sources].filter(({ path }) => fullScan.prioritize(path)).length > 0) return true;
     if (mayPrecedeScan(row, trees, fullScan)) return false;
     trees.update(row.path, { state: 'unsettled' });
     // The source of the group's move waits too, or its file would be removed before it can be renamed.
@@ -156,10 +156,10 @@ class Batch {
    * @param isAllowed it stops before the first step for which this is false.
    */
   #reconcile(path: string, isAllowed?: (step: Step) => boolean): void {
-    const { space, fetcher } = this.#parts;
+    const { space, fetcher } = this.#deps;
     if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
     const staleCount = space.stale.size;
-    attempt(this.#parts, path, () => {
+    attemptOnDisk(this.#deps, path, () => {
       for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
         const row = space.trees.get(path);
         const step = space.isActive ? reconcile(row, space.trees, space.policy) : onlySeed(row);
@@ -175,7 +175,7 @@ class Batch {
 
   /** Applies or queues one step. @returns whether the row is to be reconciled again at once. */
   #apply(row: Row, step: Step): boolean {
-    const { space, executor } = this.#parts;
+    const { space, executor } = this.#deps;
     const { trees } = space;
     const { path } = row;
     if (isRemoval(step, row) && !this.#removals) {
@@ -197,7 +197,7 @@ class Batch {
         this.#needsCheckpoint ||= step.to !== undefined;
         return step.to === undefined;
       case 'ask':
-        this.#asked.push(row);
+        this.#unverified.push(row);
         trees.setState(path, 'publishing');
         return false;
       case 'ignore':
@@ -205,11 +205,11 @@ class Batch {
         return false;
       case 'unpack-base':
         noteIfReplaced(space, row);
-        this.#parts.bundles.unpackBase(row);
-        this.#parts.guard.invalidate();
+        this.#deps.bundles.unpackBase(row);
+        this.#deps.guard.invalidate();
         return true;
       case 'mark-lost':
-        this.#parts.bundles.markLost(row);
+        this.#deps.bundles.markLost(row);
         return true;
       case 'pull':
       case 'attributes':
@@ -223,10 +223,10 @@ class Batch {
   }
 
   #publish(row: Row, step: PublishStep): void {
-    const { space, guard, publisher, scanner } = this.#parts;
+    const { space, guard, publisher, scanner } = this.#deps;
     const instead = isUnpacking(row) && prepareUnpacking(space, scanner, row);
     if (instead) return void this.#apply(row, instead);
-    if (!row.remote && step.op !== 'move' && !isAsBundled(row) && this.#awaitsRules(row)) return;
+    if (!row.remote && step.op !== 'move' && !isUnchangedBundlePart(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
     const mayBeRenamed = step.op === 'remove' && !row.local && this.#strays.has(row.base!.local);
     const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
@@ -238,7 +238,7 @@ class Batch {
   }
 
   #awaitsConfirmation(row: Row, step: PublishStep): boolean {
-    const { confirmations, trees } = this.#parts.space;
+    const { confirmations, trees } = this.#deps.space;
     const verdict = confirmations.review(row, step);
     if (verdict === 'ask') {
       this.#suspects.push(row);
@@ -248,22 +248,22 @@ class Batch {
   }
 
   async #checkSuspects(): Promise<void> {
-    const { confirmations, disk, trackers } = this.#parts.space;
+    const { confirmations, disk, trackers } = this.#deps.space;
     disk.release();
     const items = this.#suspects.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
     const verdicts = await trackers.checkPurged(items, true);
     const hashes = this.#suspects.map(({ local }) => local!.content);
-    const bundled = await inPurgedBundles(this.#parts.space, hashes);
-    const suspected = await suspectedOf(this.#parts.space, hashes);
+    const bundled = await inPurgedBundles(this.#deps.space, hashes);
+    const suspected = await suspectedOf(this.#deps.space, hashes);
     for (const [index, row] of this.#suspects.entries()) {
       const { kind, content } = row.local!;
       const isWhole = verdicts[index]!.purged || bundled.has(content);
-      const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#parts.space, content));
+      const isPart = !isWhole && kind === 'bundle' && (await hasPurgedMember(this.#deps.space, content));
       // The group had a lost copy, so somebody has confirmed it.
       const isGuess = !isWhole && !isLostCopy(row) && suspected.has(content);
       const verdict = { ...verdicts[index]!, purged: isWhole || isPart || isGuess };
       confirmations.onChecked(row, verdict, { ...(isPart && { isPart }), ...(isGuess && { isGuess }) });
-      if (isPart) this.#parts.scanner.request(row.path, true);
+      if (isPart) this.#deps.scanner.request(row.path, true);
     }
   }
 
@@ -272,7 +272,7 @@ class Batch {
    * @throws StaleScan
    */
   #awaitsRules({ path, local, problem }: Row): boolean {
-    const { space, scanner } = this.#parts;
+    const { space, scanner } = this.#deps;
     for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
     if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
@@ -290,7 +290,7 @@ class Batch {
    * @throws MtError while its database has unpublished changes; StaleScan
    */
   #checkUse(row: Row): Row {
-    const { space, preconditions } = this.#parts;
+    const { space, preconditions } = this.#deps;
     const obstacle = space.isActive && space.inUse.obstacleToRest(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     if (!row.marks.replacedWhileOpen || space.inUse.mayBeInEditor(row.path)) return row;
@@ -304,16 +304,16 @@ class Batch {
     // A keeper's own file has no base either, and may be published after a change of the mode.
     const kept = { spelling: row.marks.spelling, wasIn: row.local ? row.marks.wasIn : undefined, rule };
     // A directory's mark `wasIn` ends with its scan.
-    const agreed = isAgreed && { ...NO_DOUBT, ...(row.local?.kind !== 'directory' && { wasIn: undefined }) };
+    const agreed = isAgreed && { ...VERIFIED_MARKS, ...(row.local?.kind !== 'directory' && { wasIn: undefined }) };
     const marks = forget ? kept : { ...row.marks, rule, ...agreed };
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
-    this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    this.#deps.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
     // Until that scan, the mark also covers what the user writes there from now on.
     if (marks.wasIn && row.local?.kind === 'directory' && (state === 'synced' || state === 'lingering'))
-      this.#parts.scanner.request(row.path, true);
-    if (state === 'waiting') this.#parts.holdings.onWaiting(row);
-    if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
+      this.#deps.scanner.request(row.path, true);
+    if (state === 'waiting') this.#deps.holdings.onWaiting(row);
+    if (state === 'lingering') this.#deps.space.exclusions.reviewGitignores(row.path);
   }
 
   /**
@@ -321,8 +321,8 @@ class Batch {
    * again.
    */
   #ignore(row: Row, rule: string): void {
-    const { space, scanner } = this.#parts;
-    const base = row.base && (row.local || row.remote) ? unconfirmed(row.base) : null;
+    const { space, scanner } = this.#deps;
+    const base = row.base && (row.local || row.remote) ? unconfirmedBase(row.base) : null;
     const lost = mayBeLostCopy(row) ? row.marks.lost : undefined;
     const placed = row.marks.unverified ? undefined : row.marks.placed;
     const incoming = row.local && !placed ? row.marks.incoming : undefined;
@@ -335,7 +335,7 @@ class Batch {
   }
 
   #record(row: Row, { base, marks = lastingMarks(row.marks) }: Extract<Step, { op: 'record' }>): void {
-    const { space } = this.#parts;
+    const { space } = this.#deps;
     noteIfReplaced(space, row);
     const former = isFormerDirectory(space, row) && { wasIn: markOfFormer(space.trees, row) };
     // The user's file becomes the base, so it must survive a power cut as it is.

@@ -3,29 +3,29 @@
 import type { Lifetime } from '../../../../codec/thinning.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { mtimeMsOf } from '../../core/entries.ts';
-import type { Standing } from '../../core/retention.ts';
+import type { RetentionStatus } from '../../core/retention.ts';
 import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import { inPinnedBundles } from '../bundles/origins.ts';
-import type { Archived } from '../database/archive-store.ts';
-import type { Parts } from './parts.ts';
+import type { ArchivedFile } from '../database/archive-store.ts';
+import type { Deps } from './parts.ts';
 
-interface Candidate extends Lifetime, Standing {
-  readonly file: Archived;
+interface Candidate extends Lifetime, RetentionStatus {
+  readonly file: ArchivedFile;
   readonly sizeBytes: number;
 }
 
 /** Deletes the archived files that are expired, thinned, duplicated or over the limit. @throws MtError */
-export async function collectArchive(parts: Parts): Promise<void> {
-  const { space, evictor, destroyer, budget, hasher, archive } = parts;
+export async function collectArchive(deps: Deps): Promise<void> {
+  const { space, evictor, destroyer, budget, hasher, archive } = deps;
   const { record, clock, quota } = space;
-  await dropEndedLinkCopies(parts);
-  const nowMs = clock.surelyMs();
-  const all = await withoutDuplicates(parts, await readCandidates(parts));
+  await dropEndedLinkCopies(deps);
+  const nowMs = clock.lowerBoundMs();
+  const all = await withoutDuplicates(deps, await readCandidates(deps));
   archive.growth = { foundCount: all.length, count: 0, bytes: 0, hasOdd: false };
-  claimRecovered(parts, all);
+  claimRecovered(deps, all);
   // Recovered files share one path, and are not versions of one file.
   const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned && !isRecovered(one.file);
   const kept = new Set<Candidate>();
@@ -37,21 +37,21 @@ export async function collectArchive(parts: Parts): Promise<void> {
   }
   // A keeper's planner decides about the versions that the trackers know, and about its quota.
   const own = quota
-    ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.fate === 'evicted'))
+    ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.disposition === 'evicted'))
     : all;
   const { lostInArchive } = space.db.progress;
   const judged = own
     .filter(({ file }) => !lostInArchive?.[file.local.content])
     .map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
   const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one, nowMs));
-  const over = new Set(quota ? [] : chooseOverLimit(parts, staying, nowMs));
+  const over = new Set(quota ? [] : chooseOverLimit(deps, staying, nowMs));
   await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));
   const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));
   budget.onCollected(![...over].some(isBeingHashed));
 }
 
 /** Announces what an earlier installation has archived, so that it can be restored. A content that the trackers do not know may be private. */
-function claimRecovered({ space: { contents } }: Parts, all: readonly Candidate[]): void {
+function claimRecovered({ space: { contents } }: Deps, all: readonly Candidate[]): void {
   for (const { file, retiredAtMs } of all) {
     const hash = file.local.content;
     if (!isRecovered(file) || !file.isVerified || retiredAtMs === 0) continue;
@@ -59,7 +59,7 @@ function claimRecovered({ space: { contents } }: Parts, all: readonly Candidate[
   }
 }
 
-async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
+async function readCandidates({ space, archive }: Deps): Promise<Candidate[]> {
   const candidates: Candidate[] = [];
   for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
     space.disk.release();
@@ -91,7 +91,7 @@ async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
  * protection.
  */
 async function withoutDuplicates(
-  { space, archive, destroyer }: Parts,
+  { space, archive, destroyer }: Deps,
   all: readonly Candidate[],
 ): Promise<Candidate[]> {
   const { inUse, archived, clock } = space;
@@ -108,7 +108,7 @@ async function withoutDuplicates(
     if (!first) continue;
     const merged = [first, ...gone].map(({ file }) => file);
     const fate = (['unreceived', 'retired', 'evicted'] as const).find((one) =>
-      merged.some((file) => file.fate === one),
+      merged.some((file) => file.disposition === one),
     )!;
     const file = {
       ...first.file,
@@ -128,7 +128,7 @@ async function withoutDuplicates(
  * history, but only on proof, so earlier versions do not make up for them.
  */
 function chooseOverLimit<T extends Candidate>(
-  { space: { disk, db }, budget }: Parts,
+  { space: { disk, db }, budget }: Deps,
   files: readonly T[],
   nowMs: number,
 ): T[] {

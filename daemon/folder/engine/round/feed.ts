@@ -5,7 +5,7 @@ import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import { hasContent, isSame, type Marks, mayBeLostCopy, type Remote, type Row } from '../../core/entries.ts';
-import { unconfirmed } from '../../core/reconcile.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import type { Mode } from '../../core/steps.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
 import { keepLostRules } from '../../rules/kept-rules.ts';
@@ -13,7 +13,7 @@ import { anchorOverRestore, anchorSelection, followAnchors, moveAnchors } from '
 import { moveRemoteBelow } from '../apply/rebase.ts';
 import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { lostOf, markLostCopies } from './lost-copies.ts';
+import { lostMarkOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
 import { inferOutcome } from './unanswered.ts';
 
@@ -189,7 +189,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const doubt = {
       unverified: true as const,
       wasMissing: row.local === null || undefined,
-      lost: mayBeLostCopy(row) ? row.marks.lost : lostOf(space, row),
+      lost: mayBeLostCopy(row) ? row.marks.lost : lostMarkOf(space, row),
       ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
     };
     // A missing file may be put back, and a missing bundle may have been renamed and edited.
@@ -197,7 +197,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     const formerIncoming = formerIncomingOf(row, db.progress.revisionAtMs, space.record.mode);
     const marks = { ...row.marks, incoming: undefined, formerIncoming, ...(isAsked && doubt) };
     trees.update(row.path, {
-      base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
+      base: row.base && isOtherLog ? unconfirmedBase(row.base) : row.base,
       remote: null,
       marks,
       state: 'dirty',
@@ -205,7 +205,7 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     if (clock.isSliceOver()) await space.pause();
   }
   for (const page of archived.pages(1_000)) {
-    for (const file of page) archived.put({ ...file, fate: 'unreceived' });
+    for (const file of page) archived.put({ ...file, disposition: 'unreceived' });
   }
   space.contents.claimAll();
 }

@@ -5,18 +5,18 @@ import {
   GUARD_FILES_MIN,
   GUARD_SHARE_DIVISOR,
   GUARD_WINDOW_MS,
-  type Hold,
+  type GuardHold,
 } from '../../../../codec/control/folder-api.ts';
 import { hasContent, mtimeMsOf, type Row } from '../../core/entries.ts';
 import {
-  classify,
+  classifyForGuard,
   confirmationOf,
-  destroys,
+  isDestructive,
   isAddition,
-  isMass,
-  undone,
-  type Verdict,
-  verdictOf,
+  isMassChange,
+  undoFieldsOf,
+  type GuardVerdict,
+  guardVerdictOf,
 } from '../../core/guard.ts';
 import { isUnsettled, localMove, successorsOf } from '../../core/moves.ts';
 import type { RowState } from '../../core/states.ts';
@@ -27,7 +27,7 @@ import { abandonUnpacking, destroyedIn } from '../apply/unpacking.ts';
 import { membersOf } from '../bundles/contents.ts';
 import { RecentAdditions } from '../database/recent-additions.ts';
 import { RecentChanges } from '../database/recent-changes.ts';
-import { Strays } from '../scan/strays.ts';
+import { UnscannableEntries } from '../scan/strays.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 export class Guard {
@@ -40,7 +40,7 @@ export class Guard {
    * The verdict of the last review. null: the disk or the policy has changed since the last review. Publishing only
    * moves files from `pending` to `published`.
    */
-  #verdict: Exclude<Verdict, 'hold'> | null = null;
+  #verdict: Exclude<GuardVerdict, 'hold'> | null = null;
   #addedCount = 0;
   /** By path, the steps of the next commit that destroy a file: whether each is a deletion. */
   #queued = new Map<string, boolean>();
@@ -69,7 +69,7 @@ export class Guard {
     return this.isHolding || (db.progress.settings?.reader === true && record.mode === 'two-way');
   }
 
-  get hold(): Hold | null {
+  get hold(): GuardHold | null {
     const { db } = this.#space;
     if (db.progress.heldAtMs === undefined) return null;
     const { files: published, revision } = this.#recent.totals();
@@ -91,7 +91,7 @@ export class Guard {
     if (this.#verdict === null || this.#addedCount > 0) this.#recent.advance(window, this.#addedCount);
     if (this.#verdict === null) this.#additions.expire(window);
     this.#addedCount = 0;
-    const verdict = this.#verdict ?? (await this.#judge());
+    const verdict = this.#verdict ?? (await this.#evaluate());
     if (verdict === 'hold') db.progress.heldAtMs = Math.floor(nowMs);
     else this.#verdict = verdict;
   }
@@ -112,7 +112,7 @@ export class Guard {
     if (step.op === 'put' && !row.remote) this.#addedCount++;
     const { trees, clock } = this.#space;
     if (step.op === 'put' && isAddition(row, trees)) this.#additions.add(row.path, row.local!.content, clock.wallMs());
-    if (!destroys(row, step, trees, this.#isPublished)) return;
+    if (!isDestructive(row, step, trees, this.#isPublished)) return;
     if (row.remote!.kind === 'bundle' && step.op !== 'put') {
       const { files, destroyed } = destroyedIn(this.#space, row);
       for (const [path, isDeletion] of destroyed) this.#queued.set(path, isDeletion);
@@ -136,7 +136,7 @@ export class Guard {
     // A deleted file that the group has again would count twice.
     const shrinkage = recent.shrinkage - [...queued.keys()].filter((path) => this.#recent.shrinks(path)).length;
     const files = count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + shrinkage;
-    if (isMass(count * weight, (files + Math.max(0, this.#bundledCount - 1)) * weight)) {
+    if (isMassChange(count * weight, (files + Math.max(0, this.#bundledCount - 1)) * weight)) {
       db.progress.heldAtMs = Math.floor(clock.wallMs());
       return false;
     }
@@ -158,7 +158,7 @@ export class Guard {
    * Turns the guard on or off. Turning it off publishes the held changes. Call this, `confirm` and `undo` within a
    * transaction.
    */
-  turn(isOn: boolean): void {
+  setEnabled(isOn: boolean): void {
     this.#space.db.progress.isGuarded = isOn;
     if (!isOn) this.#recent.clear();
     if (isOn) this.invalidate();
@@ -194,7 +194,7 @@ export class Guard {
     const refused = policy.isReader ? trees.withProblem().filter(({ state }) => state === 'problem') : [];
     await this.#forEach([...trees.unpublished(), ...refused.map(({ path }) => path)], (row) => {
       isChanging ||= isUnsettled(row);
-      const change = undone(row, trees, policy);
+      const change = undoFieldsOf(row, trees, policy);
       if (change?.marks.outdated && hasContent(row.local)) archived.push(row);
       if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
       if (change) trees.update(row.path, { ...change, state: 'dirty' });
@@ -209,7 +209,7 @@ export class Guard {
    * Counts the unpublished changes. A bundle counts by its files. Those of a directory that is to be unpacked have
    * rows, which look like additions.
    */
-  #countUnpublished(): Pick<Hold, 'deleted' | 'overwritten' | 'added'> {
+  #countUnpublished(): Pick<GuardHold, 'deleted' | 'overwritten' | 'added'> {
     const { trees } = this.#space;
     const counts = trees.countUnpublished();
     for (const row of trees.changedBundles().filter(({ state }) => state === 'held')) {
@@ -228,7 +228,7 @@ export class Guard {
     return this.isOn && this.#space.isActive && this.#space.policy.mode === 'two-way';
   }
 
-  async #judge(): Promise<Verdict> {
+  async #evaluate(): Promise<GuardVerdict> {
     const { trees, policy } = this.#space;
     const weight = this.#weight;
     const candidates = trees.changedHereCount();
@@ -238,19 +238,19 @@ export class Guard {
     if (countMax * weight < GUARD_FILES_MIN) return 'publish';
     // Counting stops where the exact number no longer matters, so a small change in a large folder stays cheap.
     const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
-    if (!isMass(countMax * weight, files)) return 'publish';
+    if (!isMassChange(countMax * weight, files)) return 'publish';
     // The rest of the scan may show that missing files were renamed.
     if (this.#space.fullScan.isRunning) return 'wait';
-    const strays = new Strays(this.#space);
+    const strays = new UnscannableEntries(this.#space);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();
     await this.#forEach(trees.changedHere(), (row) => {
-      let kind = !row.local && strays.has(row.base!.local) ? null : classify(row, trees, policy, this.#isPublished);
+      let kind = !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
       if (kind === 'pending' && !row.local) kind = offset(row);
       if (kind) tally[kind] += weight;
       if (kind && this.#recent.has(row.path)) tally.published -= weight;
     });
-    return verdictOf(tally);
+    return guardVerdictOf(tally);
   }
 
   /**

@@ -16,7 +16,7 @@ export function markLostCopies(space: Workspace, change: Change): void {
   for (const row of change.lost ? trees.withBaseId(change.id) : []) {
     const { path, base, local, marks } = row;
     if (!hasContent(local) || !isSame(local, base!.local) || local!.content === hexOf(change.hash!)) continue;
-    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostOf(space, row);
+    const lost = change.lost!.some((prefix) => local!.content.startsWith(prefix)) && lostMarkOf(space, row);
     if (!lost || marks.lost) continue;
     const doubt = { unverified: true, lost, listedAtMs: db.progress.revisionAtMs } as const;
     trees.update(path, { marks: { ...marks, ...doubt }, state: 'dirty' });
@@ -27,7 +27,7 @@ export function markLostCopies(space: Workspace, change: Change): void {
  * Returns the `lost` mark for a row's base. A keeper's outdated copy counts too: the trackers may have lost what they
  * knew of it, and it would then look like an edit.
  */
-export function lostOf({ trees, record: { mode } }: Workspace, { path, base, marks }: Row): Marks['lost'] {
+export function lostMarkOf({ trees, record: { mode } }: Workspace, { path, base, marks }: Row): Marks['lost'] {
   if (!base || (marks.outdated && mode !== 'receive') || marks.corrupt || marks.stopped) return undefined;
   const { kind, content, publisher, fallbackTo } = base.remote;
   const began = fallbackTo ?? base.remote.began;

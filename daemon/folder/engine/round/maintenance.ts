@@ -81,7 +81,7 @@ export class Maintenance {
 
   /** Brings retries forward after sources have changed. @returns when failed fetches are to be tried again. */
   onSources(): number {
-    if (this.#loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
+    if (this.#loop.deps.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const atMs = this.#sourceRetriedAtMs + SOURCE_RETRY_MS + this.#problemCount * RETRY_MS_PER_ROW;
     this.#retryAtMs.source = Math.min(this.#retryAtMs.source, atMs);
     return this.#problemCount > 0 ? atMs : Number.POSITIVE_INFINITY;
@@ -92,7 +92,7 @@ export class Maintenance {
   }
 
   /** Makes everything due that can reveal or unblock a change. */
-  hurry(): void {
+  expedite(): void {
     Object.assign(this.#retryAtMs, { disk: 0, source: 0, tracker: 0 });
     this.#scanAtMs = 0;
   }
@@ -101,7 +101,7 @@ export class Maintenance {
    * Brings the next collection forward while a person waits for space. Evicted files that are still in the archive get
    * a new proof, however long the last collection took.
    */
-  hurryCollection(): void {
+  expediteCollection(): void {
     this.#collectCostMs = 0;
     if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
   }
@@ -126,25 +126,25 @@ export class Maintenance {
       this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), costMs / SCAN_SHARE);
     }
     this.#scanCount = fullScanCount;
-    if (loop.parts.archive.addedCount !== this.#archivedCount) {
-      this.#archivedCount = loop.parts.archive.addedCount;
+    if (loop.deps.archive.addedCount !== this.#archivedCount) {
+      this.#archivedCount = loop.deps.archive.addedCount;
       if (this.#hasGrown()) this.#collectSoon(COLLECT_MS);
-      loop.parts.budget.onArchived();
+      loop.deps.budget.onArchived();
       this.#isPolling = true;
       this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
     }
-    if (loop.parts.archive.evictedCount !== this.#evictedCount) {
-      this.#evictedCount = loop.parts.archive.evictedCount;
+    if (loop.deps.archive.evictedCount !== this.#evictedCount) {
+      this.#evictedCount = loop.deps.archive.evictedCount;
       // A download that waits for this space must not wait fifty times as long as a slow collection took.
-      if (loop.parts.budget.isShort) this.#collectCostMs = 0;
+      if (loop.deps.budget.isShort) this.#collectCostMs = 0;
       if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
     // A collection announces the recovered files.
-    if (loop.parts.archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
-    this.#recoveredCount = loop.parts.archive.recoveredCount;
-    if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
+    if (loop.deps.archive.recoveredCount !== this.#recoveredCount) this.#collectSoon(0, AWAITED_SHARE);
+    this.#recoveredCount = loop.deps.archive.recoveredCount;
+    if (loop.deps.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
       this.#collectSoon(0, AWAITED_SHARE);
-    if (loop.parts.budget.isShort && loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
+    if (loop.deps.budget.isShort && loop.deps.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;
@@ -171,7 +171,7 @@ export class Maintenance {
   }
 
   #hasGrown(): boolean {
-    const { archive, budget } = this.#loop.parts;
+    const { archive, budget } = this.#loop.deps;
     const { foundCount, count, bytes, hasOdd } = archive.growth;
     const limitBytes = this.#space.db.progress.archiveLimitBytes ?? Number.POSITIVE_INFINITY;
     const isLarge = bytes >= Math.min(GROWTH.bytes, limitBytes * GROWTH.shareOfLimit);
@@ -199,13 +199,13 @@ export class Maintenance {
     const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#space.fullScan.isRunning);
     if (isScanDue) {
       this.#scanAtMs = Number.POSITIVE_INFINITY;
-      loop.parts.scanner.request('', true);
+      loop.deps.scanner.request('', true);
     }
     if (this.#space.hasMarker) await this.#checkArchive(nowMs, isScanDue);
   }
 
   async #checkArchive(nowMs: number, isAll: boolean): Promise<void> {
-    const { space, parts } = this.#loop;
+    const { space, deps: parts } = this.#loop;
     const { archive, scanner } = parts;
     for (const path of this.#eventPaths) archive.check(space.archived.from(path));
     this.#eventPaths.clear();

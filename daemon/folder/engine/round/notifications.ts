@@ -7,7 +7,7 @@ import type { Clock } from '../../ports/clock.ts';
 const STREAM_REVISIONS = 6;
 const PERIOD_MS = 500;
 
-export class Notifications {
+export class NotificationPacer {
   readonly #clock: Clock;
   readonly #deliver: (revision: number) => void;
   #revision = -1;

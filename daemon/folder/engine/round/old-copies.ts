@@ -13,15 +13,15 @@ import {
   type Row,
 } from '../../core/entries.ts';
 import { isCurrentElsewhere } from '../../core/moves.ts';
-import { baseAfterAsking } from '../../core/reconcile.ts';
+import { baseAfterQuery } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { suspectOldMembers } from '../bundles/origins.ts';
 import { bundleSuccessorsOf } from '../bundles/successors.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Parts } from './parts.ts';
+import type { Deps } from './parts.ts';
 
-interface Question {
+interface PastQuery {
   readonly path: string;
   readonly hash: PurgeItem['hash'] | null;
   readonly listed_at?: number;
@@ -29,12 +29,12 @@ interface Question {
 }
 
 /** Resolves the `unverified` marks of these rows. @throws MtError, before any row has changed. */
-export async function askAboutCopies({ space, bundles, guard }: Parts, asked: readonly Row[]): Promise<void> {
+export async function checkOldCopies({ space, bundles, guard }: Deps, asked: readonly Row[]): Promise<void> {
   const { trees, trackers, policy, db } = space;
-  const questions = asked.map((row) => questionOf(space, row));
+  const questions = asked.map((row) => pastQueryOf(space, row));
   space.disk.release();
   const past = [...(await trackers.checkPast(questions))];
-  await askAboutMembers(space, asked, questions, past);
+  await checkOldMembers(space, asked, questions, past);
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
   const revisions = await revisionsWhenListed(space, asked);
   const successors = await bundleSuccessorsOf(space, asked);
@@ -60,7 +60,7 @@ export async function askAboutCopies({ space, bundles, guard }: Parts, asked: re
     // A change has ended stop_share, and the new base would hide that change.
     const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
-    const base = baseAfterAsking(row, isPast, listedRevision);
+    const base = baseAfterQuery(row, isPast, listedRevision);
     const isNew = !base && !row.remote && row.local?.kind === 'file';
     trees.update(path, { base, marks: { ...marks, queried: isNew ? row.local!.content : undefined }, state: 'dirty' });
   }
@@ -77,7 +77,7 @@ function isEditedFile({ base, local, remote }: Row): boolean {
   return local?.kind === 'file' && base !== null && isSame(remote, base.remote) && !isSame(local, base.local);
 }
 
-function questionOf({ db }: Workspace, row: Row): Question {
+function pastQueryOf({ db }: Workspace, row: Row): PastQuery {
   const { path, base, marks } = row;
   const local = !row.local || isUnpackedHere(row) ? base!.local : row.local;
   const wasListed = isSame(local, base?.local) || isLostCopy(row);
@@ -94,10 +94,10 @@ function questionOf({ db }: Workspace, row: Row): Question {
  * Repeats the query for former parts of a bundle. The trackers know a file that was deleted from an unhashed bundle
  * only by that bundle's hash.
  */
-async function askAboutMembers(
+async function checkOldMembers(
   { contents, trackers }: Workspace,
   asked: readonly Row[],
-  questions: readonly Question[],
+  questions: readonly PastQuery[],
   past: boolean[],
 ): Promise<void> {
   const members = asked.flatMap((row, index) => {
@@ -132,7 +132,7 @@ async function revisionsWhenListed(
  */
 async function keepOnlyPurged(
   { trees, trackers }: Workspace,
-  questions: readonly Question[],
+  questions: readonly PastQuery[],
   past: boolean[],
 ): Promise<void> {
   const doubtful = [...questions.keys()].filter((index) => past[index] && !trees.get(questions[index]!.path).base);

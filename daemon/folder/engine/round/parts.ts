@@ -19,7 +19,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import { DirectoryMoves } from './directory-moves.ts';
 import { Guard } from './guard.ts';
 
-export interface Parts {
+export interface Deps {
   readonly space: Workspace;
   readonly scanner: Scanner;
   readonly archive: Archive;
@@ -40,7 +40,7 @@ export interface Parts {
   readonly directoryMoves: DirectoryMoves;
 }
 
-export function buildParts(space: Workspace): Parts {
+export function buildParts(space: Workspace): Deps {
   const hasher = new Hasher(space);
   const bundles = new Bundles(space);
   const scanner = new Scanner(space, hasher, bundles);

@@ -8,29 +8,29 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { inPurgedBundles } from '../bundles/origins.ts';
-import type { Archived } from '../database/archive-store.ts';
-import type { Member } from '../database/contents.ts';
+import type { ArchivedFile } from '../database/archive-store.ts';
+import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Parts } from './parts.ts';
+import type { Deps } from './parts.ts';
 
 const STAGED_NAME = /^[0-9a-f]{64}/;
 
 /** Deletes the purged contents that the backlog names. @throws MtError */
-export async function deletePurged(parts: Parts): Promise<void> {
-  const { space } = parts;
+export async function deletePurged(deps: Deps): Promise<void> {
+  const { space } = deps;
   const { purgeBacklog: backlog, archived } = space;
   const { names } = backlog;
   const stuck = new Map<string, string>();
   const pages = names ? [names.flatMap((name) => archived.get(name) ?? [])] : archived.pages(BATCH_ITEMS_MAX);
-  for (const files of pages) for (const { name, path } of await purgeArchived(parts, files)) stuck.set(name, path);
-  parts.fetcher.dropUnwanted();
+  for (const files of pages) for (const { name, path } of await purgeArchived(deps, files)) stuck.set(name, path);
+  deps.fetcher.dropUnwanted();
   if (names === null && space.hasMarker) await purgeStaged(space);
   backlog.onChecked(stuck);
 }
 
 /** Deletes the purged ones among these archived files. @returns the purged files that are still there. */
-async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<Archived[]> {
-  const { space, archive, destroyer } = parts;
+async function purgeArchived(deps: Deps, files: readonly ArchivedFile[]): Promise<ArchivedFile[]> {
+  const { space, archive, destroyer } = deps;
   const { disk, trackers, inUse, archived, clock } = space;
   disk.release();
   const items = files.map(({ path, local }) => itemOf(path, local.content));
@@ -47,7 +47,7 @@ async function purgeArchived(parts: Parts, files: readonly Archived[]): Promise<
   purged.push(...partly.keys());
   inUse.reset();
   for (const file of purged) {
-    const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(parts, file, partly.get(file) ?? []);
+    const isReady = (file.isVerified || archive.verifyOne(file)) && keepMembers(deps, file, partly.get(file) ?? []);
     if (isReady) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
     space.relyOn(archive.diskPathOf(file));
     if (!clock.isSliceOver()) continue;
@@ -67,9 +67,9 @@ function itemOf(path: string, hash: string): PurgeItem {
  */
 async function partlyPurged(
   { contents, trackers }: Workspace,
-  bundles: readonly Archived[],
-): Promise<Map<Archived, Member[]>> {
-  const found = new Map<Archived, Member[]>();
+  bundles: readonly ArchivedFile[],
+): Promise<Map<ArchivedFile, BundleMember[]>> {
+  const found = new Map<ArchivedFile, BundleMember[]>();
   for (const bundle of bundles) {
     const { retired_at, pinned } = await trackers.checkContents([hashBytesOf(bundle.local.content)]);
     if (retired_at[0] !== 0 || pinned[0]) continue;
@@ -82,7 +82,7 @@ async function partlyPurged(
 }
 
 /** Archives these files of an archived bundle by themselves. @returns false if that has failed, so that the bundle must stay for now. */
-function keepMembers({ space, archive }: Parts, bundle: Archived, members: readonly Member[]): boolean {
+function keepMembers({ space, archive }: Deps, bundle: ArchivedFile, members: readonly BundleMember[]): boolean {
   try {
     for (const [inner, , hash] of members)
       if (space.archived.withContent(hash).length === 0) archive.extract(bundle, inner, hash);

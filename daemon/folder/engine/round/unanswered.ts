@@ -4,7 +4,7 @@
 
 import { assumedRemote, type Local } from '../../core/entries.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
-import { unconfirmed } from '../../core/reconcile.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import { recordMove } from '../apply/rebase.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -23,7 +23,7 @@ export function inferOutcome(space: Workspace): void {
       noteDirectory(space, row.path, effect.base.local);
     } else if (row.base?.local.kind === 'bundle' && !row.local && hasLeftGroup(row)) {
       // Taken for another member's, the removal would archive the files under the name to which the user has moved them.
-      trees.update(row.path, { base: unconfirmed(row.base), state: 'dirty' });
+      trees.update(row.path, { base: unconfirmedBase(row.base), state: 'dirty' });
     }
     for (const { path, local } of effect.parents ?? []) noteDirectory(space, path, local);
   }

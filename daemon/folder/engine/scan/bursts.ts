@@ -17,7 +17,7 @@ const PAUSE_MS = 200;
 const BURST_COALESCE_MS = DEBOUNCE_MS / 4;
 
 /** Coalesces a watcher's events. All times are on the monotonic clock. */
-export class Bursts {
+export class EventCoalescer {
   /** When the events since the last scan are to be scanned. */
   dueMs = Number.POSITIVE_INFINITY;
   #eventCount = 0;

@@ -3,8 +3,8 @@
 import { decodeManifest, describeSameBytes } from '../../../../codec/content/manifest.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../../codec/system/files/key-backups.ts';
-import type { Hashed } from '../../../storage/disk/hash-bytes.ts';
-import { hashBytes, hashedFrom } from '../../../storage/disk/hash-bytes.ts';
+import type { HashedManifest } from '../../../storage/disk/hash-bytes.ts';
+import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts';
 import { hasStamp, type Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -28,7 +28,7 @@ export class Hasher {
    * @returns `changed` if the file no longer has the stamp of `stat`, and `secret` for a backup with the cluster key.
    * @throws NodeJS.ErrnoException, MtError
    */
-  hash(diskPath: string, stat: Stat, onDone: () => void): Hashed | 'pending' | 'changed' | 'secret' {
+  hash(diskPath: string, stat: Stat, onDone: () => void): HashedManifest | 'pending' | 'changed' | 'secret' {
     const { disk } = this.#space;
     if (stat.size <= SMALL_FILE_BYTES_MAX) {
       const bytes = disk.read(diskPath);
@@ -43,7 +43,7 @@ export class Hasher {
     if (!job.outcome) return 'pending';
     this.#jobs.delete(diskPath);
     if ('error' in job.outcome) throw job.outcome.error;
-    return hashedFrom(job.outcome.manifest);
+    return withManifestHash(job.outcome.manifest);
   }
 
   /**
@@ -51,7 +51,7 @@ export class Hasher {
    * so a file that it received may hash to another manifest without having changed.
    * @param known the hashes of the contents that the file may have.
    */
-  identify(hashed: Hashed, known: readonly string[]): Hashed {
+  identify(hashed: HashedManifest, known: readonly string[]): HashedManifest {
     if (known.includes(hashed.hash)) return hashed;
     for (const hash of known) {
       const manifest = this.#space.contents.get(hash)?.manifest;

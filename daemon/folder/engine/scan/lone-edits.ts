@@ -1,7 +1,7 @@
 // Decides which change may skip the rest of its debounce when it is the folder's only one: a finished save of a small synced file, or a
 // new small document. Any other new file waits, because it may be a temporary one, or its ignore rule may be about to follow.
 
-import { lastName, parentOf } from '../../../../codec/group-path.ts';
+import { leafName, parentOf } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { orNull } from '../../../../codec/or-null.ts';
 import type { Stat } from '../../ports/disk.ts';
@@ -14,7 +14,7 @@ const DOCUMENT = /^[^.~].*\.(pdf|docx?|xlsx?|pptx?|od[tsp]|txt|md|csv|jpe?g|png|
 export function isFinishedSave(space: Workspace, path: string, { size }: Stat): boolean {
   const { base, remote } = space.trees.get(path);
   // Only exact events show that nothing else is changing. A change of the rules has a debounce of its own.
-  if (space.disk.events !== 'exact' || lastName(path) === GITIGNORE) return false;
+  if (space.disk.events !== 'exact' || leafName(path) === GITIGNORE) return false;
   const isEdit = base?.local.kind === 'file' && remote?.kind === 'file';
   if (!(isEdit || isNewDocument(space, path)) || space.db.progress.firstScan !== null) return false;
   // An unread revision may have a rule that ignores the file.
@@ -32,6 +32,6 @@ export function isFinishedSave(space: Workspace, path: string, { size }: Stat): 
  */
 function isNewDocument({ trees, exclusions, fullScan }: Workspace, path: string): boolean {
   const { base, remote } = trees.get(path);
-  if (base || remote || exclusions.usesGitignore || fullScan.isRunning || !DOCUMENT.test(lastName(path))) return false;
+  if (base || remote || exclusions.usesGitignore || fullScan.isRunning || !DOCUMENT.test(leafName(path))) return false;
   return parentOf(path) === '' || trees.get(parentOf(path)).state === 'synced';
 }

@@ -1,6 +1,6 @@
 // Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only that directory.
 
-import { lastName } from '../../../../codec/group-path.ts';
+import { leafName } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { isOsMetadata } from '../../core/entries.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -28,7 +28,7 @@ export function deleteOsMetadata(space: Workspace, directory: string): void {
 export function hasOsMetadataContent({ disk }: Workspace, diskPath: string): boolean {
   try {
     return (
-      !lastName(diskPath).startsWith('._') ||
+      !leafName(diskPath).startsWith('._') ||
       APPLE_DOUBLE_MAGIC.equals(disk.readHead(diskPath, APPLE_DOUBLE_MAGIC.length))
     );
   } catch (error) {

@@ -1,9 +1,9 @@
 // Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and marks the rows that
 // changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
 
-import { join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
-import { originalOf } from '../../../base/system/conflict-name.ts';
+import { conflictOriginalOf } from '../../../base/system/conflict-name.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   entryMarks,
@@ -19,7 +19,7 @@ import {
   withheldStamp,
 } from '../../core/entries.ts';
 import { isReplaced } from '../../core/moves.ts';
-import { unconfirmed } from '../../core/reconcile.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
@@ -30,11 +30,11 @@ import { hasStoredStamp } from '../database/row-codec.ts';
 import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/former-directories.ts';
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { Bursts } from './bursts.ts';
+import { EventCoalescer } from './bursts.ts';
 import type { Hasher } from './hasher.ts';
 import { isFinishedSave } from './lone-edits.ts';
 import { needsListing } from './names.ts';
-import { type ObserverParts, observe, unreadable } from './observer.ts';
+import { type ObserverDeps, observe, unreadableEntry } from './observer.ts';
 import { formerRowOf } from './renames.ts';
 
 /** Changes between two checkpoints of a long scan, which bounds the database's log. */
@@ -44,10 +44,10 @@ const STEP_ENTRIES = 2_000;
 
 export class Scanner {
   readonly debounce: Debounce;
-  readonly bursts = new Bursts();
+  readonly bursts = new EventCoalescer();
   readonly #space: Workspace;
   readonly #bundles: Bundles;
-  readonly #parts: ObserverParts;
+  readonly #deps: ObserverDeps;
   /** The requests, by path: whether everything below it is to be scanned too. */
   #requests = new Map<string, boolean>();
   /** The directories that the current scan has listed to find single names. */
@@ -63,7 +63,7 @@ export class Scanner {
     this.#bundles = bundles;
     this.#space = space;
     this.debounce = new Debounce(space.clock);
-    this.#parts = { space, debounce: this.debounce, hasher, bundles, rescan: (path) => this.request(path) };
+    this.#deps = { space, debounce: this.debounce, hasher, bundles, rescan: (path) => this.request(path) };
   }
 
   get hasRequests(): boolean {
@@ -104,7 +104,7 @@ export class Scanner {
     this.bursts.onEvent(clock.monotonicMs(), () => !signal.aborted && trees.get(path).base?.local.kind === 'file');
     this.#add(path, isDeep);
     this.#space.fullScan.report(path);
-    if (path !== diskPath) this.#add(join(parentOf(path), lastName(diskPath)), false);
+    if (path !== diskPath) this.#add(join(parentOf(path), leafName(diskPath)), false);
   }
 
   /**
@@ -192,7 +192,7 @@ export class Scanner {
   #readGitignores(): void {
     const { exclusions, trees } = this.#space;
     for (const path of [...exclusions.gitignores.due(), ...this.#requests.keys()]) {
-      const directory = lastName(path) === GITIGNORE ? parentOf(path) : null;
+      const directory = leafName(path) === GITIGNORE ? parentOf(path) : null;
       if (directory === null) continue;
       const isScanned = directory === '' || trees.get(directory).local?.kind === 'directory';
       const isKnown = exclusions.gitignores.current(directory) !== undefined;
@@ -216,9 +216,9 @@ export class Scanner {
     }
     let spelling: string | undefined;
     try {
-      spelling = this.#spellingOf(parent, lastName(path));
+      spelling = this.#spellingOf(parent, leafName(path));
     } catch (error) {
-      unreadable(error);
+      unreadableEntry(error);
       this.debounce.forget(path);
       return this.request(parent, true);
     }
@@ -252,7 +252,7 @@ export class Scanner {
     } catch (error) {
       const isGone = errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR';
       if (isGone) this.request(path, true);
-      this.#store(trees.get(path), isGone ? NO_LOCAL : unreadable(error), lastName(diskPath));
+      this.#store(trees.get(path), isGone ? NO_LOCAL : unreadableEntry(error), leafName(diskPath));
       return [];
     }
     return await this.#scanEntries(path, names);
@@ -263,7 +263,7 @@ export class Scanner {
     // The entries of a new directory have no events of their own.
     const isReported = path !== '' && fullScan.isReported(path) && !trees.get(path).base;
     const { stamps, others } = trees.stampedChildren(path);
-    const known = new Map(others.map((row) => [lastName(row.path), row]));
+    const known = new Map(others.map((row) => [leafName(row.path), row]));
     const directories: string[] = [];
     const diskPath = this.#space.diskPath(path);
     this.#space.exclusions.onReading(path);
@@ -303,7 +303,7 @@ export class Scanner {
     this.#visitCount++;
     if (!space.isActive && !row.base) return false;
     const diskPath = join(space.diskPath(parentOf(row.path)), spelling ?? '');
-    let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);
+    let local = spelling === undefined ? null : observe(this.#deps, row, diskPath);
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && !row.marks.lost && this.#isInIgnored(row)) local = null;
     if (local?.kind === 'directory') this.#followRename(row, local);
@@ -355,7 +355,7 @@ export class Scanner {
 
   #store(row: Row, local: Local | null, spelling: string | undefined): void {
     const { trees, policy } = this.#space;
-    const spelled = spelling === lastName(row.path) ? undefined : spelling;
+    const spelled = spelling === leafName(row.path) ? undefined : spelling;
     const isBack = row.marks.deselected === 'vanishing' && local?.kind !== 'unsettled';
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling) && !isBack) return;
     this.#space.flushes.onChange();
@@ -436,7 +436,7 @@ export class Scanner {
     const { policy, trees, exclusions } = this.#space;
     if (base || local) return undefined;
     for (let copy = path; copy !== ''; copy = parentOf(copy)) {
-      const original = originalOf(copy);
+      const original = conflictOriginalOf(copy);
       if (original === null) continue;
       const { wasIn, lost: own } = trees.get(original + path.slice(copy.length)).marks;
       const lost = policy.mode === 'receive' ? (own ?? exclusions.departures.lostOf(found)) : undefined;
@@ -516,7 +516,7 @@ export class Scanner {
         local?.kind === 'special'
           ? null
           : local?.kind === 'ignored'
-            ? child.base && unconfirmed(child.base)
+            ? child.base && unconfirmedBase(child.base)
             : child.base;
       const missing = { ...child, base, local: null };
       trees.update(child.path, { base, local: null, marks: marksOfMissing(missing), state: stateAfterLoss(missing) });

@@ -1,6 +1,6 @@
 // Decides whether a changed file is still being written, so that a pause of its writer does not publish a part of it.
 
-import { lastName } from '../../../../codec/group-path.ts';
+import { leafName } from '../../../../codec/group-path.ts';
 import type { Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
@@ -26,7 +26,7 @@ export function isUnfinished(
   if (!record.isActive || record.mode === 'receive' || inUse.isAwaited(row.path)) return false;
   if (size === 0 && DOWNLOAD_ENDINGS.some((ending) => inUse.isFile(diskPath + ending))) return true;
   const isEmptied = size === 0 && row.base?.local.kind === 'file' && row.base.local.size > 0;
-  const isTemporary = !row.base && RSYNC_NAME.test(lastName(diskPath));
+  const isTemporary = !row.base && RSYNC_NAME.test(leafName(diskPath));
   if (isOverdue && !isEmptied && !isTemporary) return false;
   const hasWriter = disk.hasWriter(diskPath, true) ?? (isTemporary && !isOverdue);
   return hasWriter && !inUse.staysOpenBetweenSaves(diskPath, size);

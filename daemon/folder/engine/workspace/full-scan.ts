@@ -81,7 +81,7 @@ export class FullScan {
   }
 
   /** Makes the next step read the unread directories at or above a path. @returns whether there are any. */
-  hurry(path: string): boolean {
+  prioritize(path: string): boolean {
     const isUnread = this.#unreadAbove(path) !== null;
     if (isUnread) this.#urgent.add(path);
     return isUnread;

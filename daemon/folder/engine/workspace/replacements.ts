@@ -3,7 +3,7 @@
 // show the files of `private`. The entry's id is stored with the step that accepts the newcomer, and goes with the next
 // commit, so it never arrives after any of the newcomer's content. A reader or a keeper keeps it until it may publish.
 
-import { lastName } from '../../../../codec/group-path.ts';
+import { leafName } from '../../../../codec/group-path.ts';
 import type { CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
@@ -28,7 +28,7 @@ export function noteIfReplaced(space: Workspace, row: Row): void {
 function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
   const { path, base, local } = row;
   if (!base || !local || base.local.inode === local.inode || db.progress.staleIdentities) return [];
-  if (base.local.kind === 'link' || (base.local.kind === 'file' && isTemporaryName(lastName(path)))) return [];
+  if (base.local.kind === 'link' || (base.local.kind === 'file' && isTemporaryName(leafName(path)))) return [];
   return successorsOf(row, trees).filter((other) => {
     const isHardLink = other.base !== null && isSameFile(other.base.local, other.local!);
     const isOtherEntry = Boolean(other.remote?.id) && other.remote!.id !== base.remote.id;
@@ -115,7 +115,7 @@ function isReplaced(space: Workspace, row: Row): boolean {
   if (local?.kind === 'file') {
     // Programs save by renaming a new file onto the old one.
     if (!before || isSameFile(before, local)) return false;
-    return formerRows(space, row).some(({ path }) => !isTemporaryName(lastName(path)));
+    return formerRows(space, row).some(({ path }) => !isTemporaryName(leafName(path)));
   }
   if (local?.kind !== 'directory') return false;
   // An undo has made the file that replaced the group's directory the base.

@@ -1,7 +1,7 @@
 // The state that the parts of one folder's engine share: the tables, the disk, the clock and the current policy.
 
 import type { MtError } from '../../../../codec/errors.ts';
-import { isAscii, join, lastName, parentOf } from '../../../../codec/group-path.ts';
+import { isAscii, join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import type { ConflictAuthor } from '../../../base/system/conflict-name.ts';
 import { localDate } from '../../../base/system/local-date.ts';
 import type { Policy } from '../../core/steps.ts';
@@ -12,7 +12,7 @@ import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
-import { ArchiveStore } from '../database/archive-store.ts';
+import { ArchiveTable } from '../database/archive-store.ts';
 import { Contents } from '../database/contents.ts';
 import { FolderDb } from '../database/folder-db.ts';
 import { Trees } from '../database/trees.ts';
@@ -39,7 +39,7 @@ export class Workspace {
   readonly wake: () => void;
   readonly contents: Contents;
   readonly trees: Trees;
-  readonly archived: ArchiveStore;
+  readonly archived: ArchiveTable;
   readonly purgeBacklog: PurgeBacklog;
   readonly marker: Marker;
   readonly flushes: Flushes;
@@ -71,7 +71,7 @@ export class Workspace {
   #given: FolderSettings;
   #settings: FolderSettings;
 
-  constructor(settings: FolderSettings, ports: EnginePorts, life: Pick<Workspace, 'signal' | 'wake'>) {
+  constructor(settings: FolderSettings, ports: EnginePorts, lifecycle: Pick<Workspace, 'signal' | 'wake'>) {
     const { id, groupId, userId } = settings.record;
     this.#given = settings;
     this.#settings = settings;
@@ -82,13 +82,13 @@ export class Workspace {
     this.disk = ports.disk;
     this.clock = ports.clock;
     this.trackers = ports.trackers;
-    this.signal = life.signal;
-    this.wake = life.wake;
+    this.signal = lifecycle.signal;
+    this.wake = lifecycle.wake;
     this.contents = new Contents(this.db);
     this.trees = new Trees(this.db, this.contents, (err) =>
       ports.log.error({ err, group: groupId }, 'folder sync has a bug'),
     );
-    this.archived = new ArchiveStore(this.db, this.contents);
+    this.archived = new ArchiveTable(this.db, this.contents);
     this.purgeBacklog = new PurgeBacklog(this.db);
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
@@ -136,7 +136,7 @@ export class Workspace {
   /** Returns a path of the trees as the disk spells it. */
   diskPath(path: string): string {
     if (isAscii(path)) return path;
-    return join(this.diskPath(parentOf(path)), this.trees.get(path).marks.spelling ?? lastName(path));
+    return join(this.diskPath(parentOf(path)), this.trees.get(path).marks.spelling ?? leafName(path));
   }
 
   conflictAuthor(userId = this.userId): ConflictAuthor {

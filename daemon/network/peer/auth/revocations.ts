@@ -104,7 +104,7 @@ function keyOf(userId: string, fingerprint: string | null, groupId: string | nul
   return `${userId}/${fingerprint ?? '*'}/${groupId ?? '*'}`;
 }
 
-export function isMatch(revocation: Revocation, bearer: Bearer): boolean {
+export function revocationApplies(revocation: Revocation, bearer: Bearer): boolean {
   return (
     revocation.userId === bearer.userId &&
     (revocation.fingerprint === null || revocation.fingerprint === bearer.fingerprint) &&

@@ -9,12 +9,12 @@ import type { TrackerPort } from '../../flow/ports.ts';
 import type { Bearer, Revocation, Revocations } from './revocations.ts';
 
 /** How long a connecting peer waits for the trackers' response. */
-const ASK_MS_MAX = 2_000;
+const QUERY_MS_MAX = 2_000;
 const RETRY_MS = 300;
 /** Bearers per query and in the cache. A daemon has fewer peers. */
 const BEARERS_MAX = 1_000;
 
-export type BearerStanding = 'valid' | 'logged_out' | 'left';
+export type BearerStatus = 'valid' | 'logged_out' | 'left';
 
 export class TicketBearers {
   readonly #trackers: TrackerPort;
@@ -23,8 +23,8 @@ export class TicketBearers {
   /** Unix ms of the last restart of the event stream. Earlier events may have been missed. */
   #gapEndedAtMs = 0;
   /** Cached results for the bearers of tickets from before that time. */
-  readonly #known = new LRUCache<string, Promise<BearerStanding | null>>({ max: BEARERS_MAX });
-  #asking = new AbortController();
+  readonly #known = new LRUCache<string, Promise<BearerStatus | null>>({ max: BEARERS_MAX });
+  #querying = new AbortController();
 
   constructor(trackers: TrackerPort, revocations: Revocations, cut: (revocation: Revocation) => void) {
     this.#trackers = trackers;
@@ -37,13 +37,13 @@ export class TicketBearers {
    * restarts again.
    */
   onGap(connected: readonly Bearer[], nowMs: number): void {
-    this.#asking.abort();
-    this.#asking = new AbortController();
+    this.#querying.abort();
+    this.#querying = new AbortController();
     this.#gapEndedAtMs = nowMs;
     this.#known.clear();
     const unique = [...new Map(connected.map((bearer) => [keyOf(bearer), bearer])).values()];
     for (let at = 0; at < unique.length; at += BEARERS_MAX) {
-      void this.#askUntilAnswered(unique.slice(at, at + BEARERS_MAX), this.#asking.signal);
+      void this.#queryWithRetries(unique.slice(at, at + BEARERS_MAX), this.#querying.signal);
     }
   }
 
@@ -60,10 +60,10 @@ export class TicketBearers {
     const key = keyOf(bearer);
     // A revoked bearer is checked every time, the others once.
     if (isRevoked || !this.#known.has(key)) {
-      const asked = this.#ask([bearer]);
-      this.#known.set(key, asked);
-      void asked.then((standing) => {
-        if (standing === null && this.#known.get(key) === asked) this.#known.delete(key);
+      const pending = this.#query([bearer]);
+      this.#known.set(key, pending);
+      void pending.then((standing) => {
+        if (standing === null && this.#known.get(key) === pending) this.#known.delete(key);
       });
     }
     // Trackers backdate a ticket by CLOCK_SKEW_MS.
@@ -74,11 +74,11 @@ export class TicketBearers {
 
   /** Ends the checks until the next session's event stream starts. */
   close(): void {
-    this.#asking.abort();
+    this.#querying.abort();
   }
 
-  async #askUntilAnswered(bearers: readonly Bearer[], signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && (await this.#ask(bearers, signal)) === null) {
+  async #queryWithRetries(bearers: readonly Bearer[], signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (await this.#query(bearers, signal)) === null) {
       await sleep(RETRY_MS, null, { signal, ref: false }).catch(() => {});
     }
   }
@@ -87,8 +87,8 @@ export class TicketBearers {
    * Queries the trackers, and applies the results to the revocations.
    * @returns the first bearer's status, or null if they did not respond.
    */
-  async #ask(bearers: readonly Bearer[], signal = this.#asking.signal): Promise<BearerStanding | null> {
-    const standings = await this.#trackers.checkBearers(bearers, { timeoutMs: ASK_MS_MAX, signal }).catch(() => null);
+  async #query(bearers: readonly Bearer[], signal = this.#querying.signal): Promise<BearerStatus | null> {
+    const standings = await this.#trackers.checkBearers(bearers, { timeoutMs: QUERY_MS_MAX, signal }).catch(() => null);
     if (!standings) return null;
     for (const [at, { userId, fingerprint, groupId }] of bearers.entries()) {
       const standing = standings[at];

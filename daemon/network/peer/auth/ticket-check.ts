@@ -1,13 +1,13 @@
 // Validates a ticket: the cluster's signature, the content and daemon that it names, and that it is not revoked.
 
 import type { KeyObject } from 'node:crypto';
-import { type Grant, openBatchTicket, openTicket, type Ticket } from '../../../../codec/auth/ticket.ts';
+import { type Grant, verifyBatchTicket, verifyTicket, type Ticket } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
 import { contentsDigest } from '../../../../codec/tracker/batch.ts';
 import { sameBytes } from '../../../base/system/same-bytes.ts';
 import type { IdentityPort } from '../../flow/ports.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
 import { type Revocation, Revocations } from './revocations.ts';
 
 /** What a ticket must name. Without a hash any version matches, and without a name any file. */
@@ -29,8 +29,8 @@ export class TicketCheck {
    * Verifies a ticket's signature, expiry and subject, and returns it decoded.
    * @throws MtError FORBIDDEN, naming the check that failed.
    */
-  read(bytes: Uint8Array, expected: Expected): Ticket {
-    const ticket = this.#open(openTicket, bytes);
+  verify(bytes: Uint8Array, expected: Expected): Ticket {
+    const ticket = this.#open(verifyTicket, bytes);
     const isMeant =
       ticket.file_name === (expected.fileName ?? ticket.file_name) &&
       sameBytes(ticket.manifest_hash, expected.manifestHash ?? ticket.manifest_hash);
@@ -39,17 +39,17 @@ export class TicketCheck {
   }
 
   /** Verifies a batch ticket likewise. @param expected `hashes`: all manifest hashes of the batch, concatenated. */
-  readBatch(bytes: Uint8Array, expected: { groupId: string; fingerprint: string; hashes: Uint8Array }): Grant {
-    const ticket = this.#open(openBatchTicket, bytes);
+  verifyBatch(bytes: Uint8Array, expected: { groupId: string; fingerprint: string; hashes: Uint8Array }): Grant {
+    const ticket = this.#open(verifyBatchTicket, bytes);
     requireMatch(ticket, expected, sameBytes(ticket.contents, contentsDigest(expected.hashes)));
     return ticket;
   }
 
   /** Extends an open connection's authorisation to this ticket's expiry. @throws MtError FORBIDDEN */
-  extend(link: PeerLink, ticket: Grant): void {
+  extend(connection: PeerConnection, ticket: Grant): void {
     this.requireValid(ticket);
-    if (ticket.user_id !== link.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
-    link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
+    if (ticket.user_id !== connection.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
+    connection.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
   }
 
   /** Refuses a ticket that is revoked or of an outdated epoch. @throws MtError FORBIDDEN */
@@ -66,21 +66,21 @@ export class TicketCheck {
   }
 
   /** Validates a renewed ticket, and closes the connection if it is invalid. */
-  renew(link: PeerLink, bytes: Uint8Array, expected: Omit<Expected, 'fingerprint'>): void {
+  renew(connection: PeerConnection, bytes: Uint8Array, expected: Omit<Expected, 'fingerprint'>): void {
     try {
-      this.extend(link, this.read(bytes, { ...expected, fingerprint: link.fingerprint }));
+      this.extend(connection, this.verify(bytes, { ...expected, fingerprint: connection.fingerprint }));
     } catch (error) {
-      link.fail(error);
+      connection.fail(error);
     }
   }
 
   /** Closes the connection if its latest ticket is no longer valid. */
-  watch(link: PeerLink, groupId: string): void {
-    const { ticket } = link;
+  closeIfExpired(connection: PeerConnection, groupId: string): void {
+    const { ticket } = connection;
     if (!ticket) return;
-    if (this.#identity.nowMs() > ticket.expiresAtMs) link.close(new MtError('FORBIDDEN', 'The ticket has expired'));
+    if (this.#identity.nowMs() > ticket.expiresAtMs) connection.close(new MtError('FORBIDDEN', 'The ticket has expired'));
     else if (this.#isOutdated(groupId, ticket.epoch))
-      link.close(new MtError('FORBIDDEN', 'The ticket is of an older epoch of the group'));
+      connection.close(new MtError('FORBIDDEN', 'The ticket is of an older epoch of the group'));
   }
 
   revoke(revocation: Revocation): void {

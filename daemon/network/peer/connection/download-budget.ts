@@ -1,7 +1,7 @@
 // Applies the download rate limit. A connection is not read again until its last bytes are charged to its download, so
 // downloads share the limit equally, however many sources each has.
 import type { Limiter } from '../../flow/limiter.ts';
-import type { PeerLink } from './peer-link.ts';
+import type { PeerConnection } from './peer-link.ts';
 
 let budgetCount = 0;
 
@@ -9,21 +9,21 @@ export class DownloadBudget {
   readonly #limiter: Pick<Limiter, 'take'>;
   readonly #key = `download ${budgetCount++}`;
   /** Received chunks that are not charged yet. One socket read may bring several. */
-  readonly #unpaid = new WeakMap<PeerLink, number>();
+  readonly #unpaid = new WeakMap<PeerConnection, number>();
 
   constructor(limiter: Pick<Limiter, 'take'>) {
     this.#limiter = limiter;
   }
 
   /** Charges received bytes, and pauses the connection until the limiter has granted all of them. */
-  pay(link: PeerLink, bytes: number): void {
+  charge(connection: PeerConnection, bytes: number): void {
     const onPaid = (): void => {
-      const unpaid = this.#unpaid.get(link)! - 1;
-      this.#unpaid.set(link, unpaid);
-      if (unpaid === 0) link.resume('limit');
+      const unpaid = this.#unpaid.get(connection)! - 1;
+      this.#unpaid.set(connection, unpaid);
+      if (unpaid === 0) connection.resume('limit');
     };
     if (this.#limiter.take(bytes, this.#key, onPaid)) return;
-    this.#unpaid.set(link, (this.#unpaid.get(link) ?? 0) + 1);
-    link.pause('limit');
+    this.#unpaid.set(connection, (this.#unpaid.get(connection) ?? 0) + 1);
+    connection.pause('limit');
   }
 }

@@ -102,7 +102,7 @@ export class FrameReader {
    * @returns how many of them were content.
    * @throws MtError PROTOCOL or TOO_LARGE; the connection must then be closed.
    */
-  taken(count: number): number {
+  consume(count: number): number {
     assert(count <= this.#given.length);
     this.#release();
     if (this.#isOver) return 0;

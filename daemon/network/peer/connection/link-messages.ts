@@ -5,13 +5,13 @@ import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../../.
 import type { PieceMessage } from '../../../pieces/messages.ts';
 
 /** A message outside the piece protocol: for proofs, deltas (codec/content/chunk-signatures.ts) or batches. */
-export type Detail =
+export type ExtensionMessage =
   // See codec/tracker/proof.ts. The request number takes the place of the piece index.
   | { readonly type: 'confirm'; readonly piece: number; readonly copies: [hash: Uint8Array, path: string | null][] }
   | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
-  | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
+  | { readonly type: 'parts'; readonly piece: number; readonly parts: PieceRanges }
   // See codec/tracker/batch.ts. The batch number takes the place of the piece index.
   | {
       readonly type: 'batch';
@@ -21,7 +21,7 @@ export type Detail =
       readonly wanted: Uint8Array;
     };
 /** Byte ranges of a piece as [offset, size], in ascending order. */
-export type Parts = readonly (readonly [number, number])[];
+export type PieceRanges = readonly (readonly [number, number])[];
 
 type NotificationMessage = Extract<PieceMessage, { type: 'have' | 'getting' | 'want' }>;
 const notificationFrames = new WeakMap<NotificationMessage, Buffer>();
@@ -32,7 +32,7 @@ export function notificationFrame(message: NotificationMessage): Buffer {
 }
 
 export function toMessage(
-  type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | Detail['type']>,
+  type: Exclude<PeerFrameType, 'ping' | 'pong' | 'refused' | 'ticket' | ExtensionMessage['type']>,
   payload: Buffer,
 ): PieceMessage {
   switch (type) {
@@ -72,7 +72,7 @@ export function toMessage(
 }
 
 /** Decodes a proof, delta or batch frame. @throws MtError PROTOCOL */
-export function toDetail(type: Detail['type'], payload: Buffer): Detail {
+export function toExtensionMessage(type: ExtensionMessage['type'], payload: Buffer): ExtensionMessage {
   if (type === 'describe') return { type, piece: decodePeerFrame(type, payload)[0] };
   if (type === 'parts') {
     const [piece, parts] = decodePeerFrame(type, payload);

@@ -8,13 +8,13 @@ import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import { isNewerVersion } from '../../../../codec/http/packages.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { FrameReader, readByCopying } from './frame-reader.ts';
-import type { PeerLink } from './peer-link.ts';
+import type { PeerConnection } from './peer-link.ts';
 
 /**
  * Received bytes are reported at the end of a block, or after this long on a slow path. The callback for each TLS
  * record (at most 16 KiB) only counts them.
  */
-const CONTENT_TOLD_MS = 20;
+const CONTENT_REPORT_MS = 20;
 
 /**
  * The newest Node on which `onread` is known to accept shared memory. Node 26.15 throws an uncatchable TypeError, and a
@@ -26,7 +26,7 @@ const CAN_READ_DIRECTLY = !isNewerVersion(process.versions.node, SHARED_ONREAD_N
 /** Why a socket is paused: no buffer for incoming content, or no tokens left in the download limit. */
 export type PauseReason = 'memory' | 'limit';
 
-export interface LinkReaderHandlers {
+export interface SocketReaderHandlers {
   /** Returns the payload limit during the handshake, before the connection is established. */
   payloadMax(type: string): number | undefined;
   onFrame(type: string, payload: Buffer): void;
@@ -34,33 +34,33 @@ export interface LinkReaderHandlers {
   onBroken(error: MtError): void;
 }
 
-export class LinkReader {
+export class SocketReader {
   readonly #reader: FrameReader;
-  link: PeerLink | null = null;
+  connection: PeerConnection | null = null;
   /** False until a request was sent. Any earlier byte is a protocol error. */
-  isHeard = false;
-  readonly #handlers: LinkReaderHandlers;
+  expectsData = false;
+  readonly #handlers: SocketReaderHandlers;
   #socket: Socket | null = null;
   /** Why the socket is paused; empty while it reads. */
   readonly #pauses = new Set<PauseReason>();
   /** Bytes not yet reported to the connection's owner. */
-  #untoldBytes = 0;
+  #unreportedBytes = 0;
   #timer: NodeJS.Timeout | null = null;
   /** The owner's `isContentLimited` at the last report or block header. */
   #isLimited = true;
 
-  constructor(handlers: LinkReaderHandlers) {
+  constructor(handlers: SocketReaderHandlers) {
     this.#handlers = handlers;
     this.#reader = new FrameReader({
-      payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
-      onFrame: (type, payload) => (this.link ? this.link.onFrame(type, payload) : handlers.onFrame(type, payload)),
+      payloadMax: (type) => (this.connection ? this.connection.payloadMax(type) : handlers.payloadMax(type)),
+      onFrame: (type, payload) => (this.connection ? this.connection.onFrame(type, payload) : handlers.onFrame(type, payload)),
       onBlock: (header) => {
         // A limit that was set while the connection was idle applies to this frame already.
-        this.#isLimited = this.link?.owner?.isContentLimited === true;
-        return (this.link?.isOpen && this.link.owner?.onBlock?.(this.link, header, this)) || null;
+        this.#isLimited = this.connection?.owner?.isContentLimited === true;
+        return (this.connection?.isOpen && this.connection.owner?.onBlock?.(this.connection, header, this)) || null;
       },
       onBlockEnd: (header, kept) => {
-        if (this.link?.isOpen) this.link.owner?.onBlockEnd?.(this.link, header, kept, this);
+        if (this.connection?.isOpen) this.connection.owner?.onBlockEnd?.(this.connection, header, kept, this);
       },
     });
   }
@@ -98,7 +98,7 @@ export class LinkReader {
   /** Processes `count` bytes in the reader's buffer. Returns whether the socket should continue reading. */
   #onRead(count: number): boolean {
     try {
-      return this.isHeard && this.#onBytes(count);
+      return this.expectsData && this.#onBytes(count);
     } catch (error) {
       this.#fail(error);
       return false;
@@ -111,8 +111,8 @@ export class LinkReader {
   }
 
   resume(reason: PauseReason): void {
-    if (!this.#pauses.delete(reason) || this.isPaused || !this.link?.isOpen) return;
-    this.link.excuse();
+    if (!this.#pauses.delete(reason) || this.isPaused || !this.connection?.isOpen) return;
+    this.connection.resetIdleTimer();
     this.#socket?.resume();
   }
 
@@ -138,27 +138,27 @@ export class LinkReader {
 
   #onBytes(count: number): boolean {
     const reader = this.#reader;
-    this.#untoldBytes += reader.taken(count);
+    this.#unreportedBytes += reader.consume(count);
     if (reader.block === null || this.#isLimited) this.#report();
-    else this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_TOLD_MS);
-    if (reader.isWaiting && this.link?.isOpen) this.pause('memory');
+    else this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_REPORT_MS);
+    if (reader.isWaiting && this.connection?.isOpen) this.pause('memory');
     return !this.isPaused;
   }
 
   #onTimer(): void {
     this.#timer = null;
-    if (this.#untoldBytes > 0) this.#report();
+    if (this.#unreportedBytes > 0) this.#report();
   }
 
   #report(): void {
-    const { link } = this;
-    if (!link?.isOpen) return;
-    link.heard();
-    const bytes = this.#untoldBytes;
+    const { connection } = this;
+    if (!connection?.isOpen) return;
+    connection.recordActivity();
+    const bytes = this.#unreportedBytes;
     if (bytes === 0) return;
-    this.#untoldBytes = 0;
-    this.#isLimited = link.owner?.isContentLimited === true;
-    link.owner?.onContent?.(link, bytes);
+    this.#unreportedBytes = 0;
+    this.#isLimited = connection.owner?.isContentLimited === true;
+    connection.owner?.onContent?.(connection, bytes);
   }
 
   /** Closes the connection for a peer's error. Rethrows our own error, which crashes the process. */

@@ -10,10 +10,10 @@ const UNSENT_BYTES_MAX = 1024 * 1024 + RUN_PIECE_SIZE_MAX;
 /** The timeout for writing one block to a peer that does not read: a floor of about 8 KB/s. */
 const STUCK_MS_MAX = 30_000;
 
-export class LinkWriter {
+export class SocketWriter {
   /** Blocks given to the socket whose bytes the kernel has not taken yet. */
   unsentBlocks = 0;
-  saidAtMs = performance.now();
+  lastSentAtMs = performance.now();
   readonly #socket: TLSSocket;
   readonly #onFull: () => void;
   /** When the kernel last accepted a block, or the first one began to wait. */
@@ -32,7 +32,7 @@ export class LinkWriter {
     this.#onFull = onFull;
   }
 
-  put(frame: Buffer): void {
+  sendControl(frame: Buffer): void {
     if (this.#isOver) return;
     if (this.#pending.length === 0) setImmediate(() => this.flush());
     this.#pending.push(frame);
@@ -45,8 +45,8 @@ export class LinkWriter {
    */
   sendContent(bytes: Buffer, done: () => void): void {
     if (this.#isOver) return void setImmediate(done);
-    this.saidAtMs = performance.now();
-    if (this.unsentBlocks++ === 0) this.#takenAtMs = this.saidAtMs;
+    this.lastSentAtMs = performance.now();
+    if (this.unsentBlocks++ === 0) this.#takenAtMs = this.lastSentAtMs;
     this.#queue.push({ bytes, done });
     this.flush();
   }
@@ -88,7 +88,7 @@ export class LinkWriter {
     const bytes = this.#pending.length === 1 ? this.#pending[0]! : Buffer.concat(this.#pending, this.#pendingBytes);
     this.#pending = [];
     this.#pendingBytes = 0;
-    this.saidAtMs = performance.now();
+    this.lastSentAtMs = performance.now();
     this.#socket.write(bytes);
   }
 }

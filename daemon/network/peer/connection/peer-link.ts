@@ -14,11 +14,11 @@ import {
 } from '../../../../codec/peer/peer-messages.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
-import type { LinkRole } from '../../../pieces/types.ts';
+import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import { type Detail, notificationFrame, toDetail, toMessage } from './link-messages.ts';
-import type { LinkReader, PauseReason } from './link-reader.ts';
-import { LinkWriter } from './link-writer.ts';
+import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './link-messages.ts';
+import type { SocketReader, PauseReason } from './link-reader.ts';
+import { SocketWriter } from './link-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
 
 /** A keepalive is sent after this much idle time, to distinguish a dead host from an idle peer. */
@@ -32,8 +32,8 @@ const SILENT_MS_MAX = 4_400;
  * seconds later.
  */
 const USUAL_SILENCE_MS = 1_600;
-const PATIENCE = 4;
-const PATIENCE_MS_MAX = 30_000;
+const SILENCE_FACTOR = 4;
+const IDLE_TIMEOUT_MS_MAX = 30_000;
 /** The timeout while slow content is in flight. */
 const SLOW_SILENT_MS_MAX = 15_000;
 /**
@@ -51,27 +51,27 @@ export const UNSENT_BLOCKS_MAX = 2;
 const LINGER_MS = 1_000;
 
 /** The connection's callbacks. Content events occur on download connections only. */
-export interface LinkOwner {
-  onMessage?(link: PeerLink, message: PieceMessage): void;
-  onBlock?(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
-  onBlockEnd?(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
+export interface ConnectionOwner {
+  onMessage?(connection: PeerConnection, message: PieceMessage): void;
+  onBlock?(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Buffer | null | 'wait';
+  onBlockEnd?(connection: PeerConnection, header: BlockHeader, kept: boolean, socketReader: SocketReader): void;
   /** Handles a proof, delta or batch message. */
-  onDetail?(link: PeerLink, detail: Detail): void;
-  onTicket?(link: PeerLink, ticket: Uint8Array): void;
+  onExtension?(connection: PeerConnection, detail: ExtensionMessage): void;
+  onTicket?(connection: PeerConnection, ticket: Uint8Array): void;
   /** Called when content arrives: possibly part of a block, or the sum of several reads. */
-  onContent?(link: PeerLink, bytes: number): void;
+  onContent?(connection: PeerConnection, bytes: number): void;
   /** Under a rate limit, every read is reported. */
   readonly isContentLimited?: boolean;
-  onRtt?(link: PeerLink, rttMs: number): void;
+  onRtt?(connection: PeerConnection, rttMs: number): void;
   /** Reports whether keepalives may be queued behind content on a slow path. Default: false. */
-  isSlow?(link: PeerLink): boolean;
-  onClose(link: PeerLink, error: MtError): void;
+  isSlow?(connection: PeerConnection): boolean;
+  onClose(connection: PeerConnection, error: MtError): void;
 }
 
 type WelcomeFields = Omit<Welcome, 'versions'>;
 
-export interface LinkOptions {
-  readonly role: LinkRole;
+export interface PeerConnectionOptions {
+  readonly role: ConnectionRole;
   readonly socket: TLSSocket;
   /** The peer's authenticated key fingerprint. */
   readonly fingerprint: string;
@@ -79,7 +79,7 @@ export interface LinkOptions {
   /** null: not measured yet. */
   readonly rttMs: number | null;
   /** The reader of a download connection. */
-  readonly input: LinkReader | null;
+  readonly input: SocketReader | null;
   /** The connection goes through a relay. */
   readonly isRelayed?: boolean;
   /** The dialler's hello has `runs`. */
@@ -90,8 +90,8 @@ export interface LinkOptions {
   readonly welcome?: WelcomeFields;
 }
 
-export class PeerLink {
-  readonly role: LinkRole;
+export class PeerConnection {
+  readonly role: ConnectionRole;
   readonly fingerprint: string;
   readonly userId: string;
   readonly isRelayed: boolean;
@@ -106,25 +106,25 @@ export class PeerLink {
    * it is two.
    */
   neighbourKey: string;
-  owner: LinkOwner | null = null;
+  owner: ConnectionOwner | null = null;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
   /** For an upload connection: the expiry (Unix ms) and group epoch of the dialler's ticket. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
-  readonly #main: LinkWriter;
+  readonly #main: SocketWriter;
   readonly #stripedWriter: StripedWriter;
   /** One reader for each socket that receives content. */
-  readonly #linkReaders: LinkReader[];
+  readonly #socketReaders: SocketReader[];
   #over: MtError | null = null;
-  #heardAtMs = performance.now();
+  #lastReceivedAtMs = performance.now();
   /** The longest observed gap between messages, or the slowest ping reply. */
   #waitMsMax = 0;
   #aliveCount = 0;
   #echoes = new Map<number, number>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(options: LinkOptions) {
+  constructor(options: PeerConnectionOptions) {
     this.role = options.role;
     this.fingerprint = options.fingerprint;
     this.neighbourKey = options.fingerprint;
@@ -135,8 +135,8 @@ export class PeerLink {
     this.takesWholeRanges = this.takesRuns && options.isForRanges === true;
     this.welcome = options.welcome ?? {};
     this.#sockets = [options.socket];
-    this.#linkReaders = options.input ? [options.input] : [];
-    this.#main = new LinkWriter(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));
+    this.#socketReaders = options.input ? [options.input] : [];
+    this.#main = new SocketWriter(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));
     this.#stripedWriter = new StripedWriter(this.#main);
     this.#timer = setInterval(() => this.#checkAlive(), ALIVE_CHECK_MS);
     this.#timer.unref();
@@ -154,9 +154,9 @@ export class PeerLink {
   }
 
   /** Records that bytes arrived. */
-  heard(nowMs = performance.now()): void {
-    this.#waitMsMax = Math.max(this.#waitMsMax, nowMs - this.#heardAtMs);
-    this.#heardAtMs = nowMs;
+  recordActivity(nowMs = performance.now()): void {
+    this.#waitMsMax = Math.max(this.#waitMsMax, nowMs - this.#lastReceivedAtMs);
+    this.#lastReceivedAtMs = nowMs;
   }
 
   /** Decodes and dispatches a control frame. @throws MtError PROTOCOL if the payload does not match its type. */
@@ -166,7 +166,7 @@ export class PeerLink {
     switch (type) {
       case 'ping': {
         const [id] = decodePeerFrame(type, payload);
-        if (id > 0) this.#say('pong', [id]);
+        if (id > 0) this.#sendFrame('pong', [id]);
         return;
       }
       case 'pong':
@@ -184,8 +184,8 @@ export class PeerLink {
       case 'batch':
       case 'confirm':
       case 'confirmed': {
-        const detail = toDetail(type, payload);
-        return this.owner?.onDetail?.(this, detail);
+        const detail = toExtensionMessage(type, payload);
+        return this.owner?.onExtension?.(this, detail);
       }
       default: {
         const message = toMessage(type, payload);
@@ -201,52 +201,52 @@ export class PeerLink {
   send(message: PieceMessage): void {
     switch (message.type) {
       case 'bitfield':
-        return this.#say('bitfield', [message.bytes]);
+        return this.#sendFrame('bitfield', [message.bytes]);
       case 'have':
       case 'getting':
       case 'want':
         return this.#put(notificationFrame(message));
       case 'offer':
-        return this.#say('offer', [message.piece, message.endgame, message.count]);
+        return this.#sendFrame('offer', [message.piece, message.endgame, message.count]);
       case 'accept': {
         const ranges = message.ranges.map(({ first, count }): [number, number] => [first, count]);
-        return this.#say('accept', [message.offered, message.piece, ranges, message.reverse, message.count]);
+        return this.#sendFrame('accept', [message.offered, message.piece, ranges, message.reverse, message.count]);
       }
       case 'got':
-        return this.#say('got', [message.piece, message.count]);
+        return this.#sendFrame('got', [message.piece, message.count]);
       case 'load':
         // Earlier releases would close the connection.
-        if (this.welcome.load) this.#say('load', [message.isCpuBound]);
+        if (this.welcome.load) this.#sendFrame('load', [message.isCpuBound]);
         return;
       case 'alive':
-        return this.#say('alive', []);
+        return this.#sendFrame('alive', []);
       default:
-        return this.#say(message.type, [message.piece]);
+        return this.#sendFrame(message.type, [message.piece]);
     }
   }
 
-  tell(detail: Detail): void {
+  sendExtension(detail: ExtensionMessage): void {
     const { type, piece } = detail;
-    if (type === 'describe') this.#say(type, [piece]);
-    else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
-    else if (type === 'confirm') this.#say(type, [piece, detail.copies]);
-    else if (type === 'confirmed') this.#say(type, [piece, detail.answers]);
-    else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
-    else this.#say(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
+    if (type === 'describe') this.#sendFrame(type, [piece]);
+    else if (type === 'outline') this.#sendFrame(type, [piece, detail.bytes]);
+    else if (type === 'confirm') this.#sendFrame(type, [piece, detail.copies]);
+    else if (type === 'confirmed') this.#sendFrame(type, [piece, detail.answers]);
+    else if (type === 'batch') this.#sendFrame(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
+    else this.#sendFrame(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
   }
 
   /** Presents a renewed ticket before the old one expires. */
   sendTicket(ticket: Uint8Array): void {
-    this.#say('ticket', [ticket]);
+    this.#sendFrame('ticket', [ticket]);
   }
 
   /** Adds a parallel stream, for content only. A download connection passes the socket's reader. */
-  join(socket: TLSSocket, linkReader: LinkReader | null): void {
+  addStream(socket: TLSSocket, socketReader: SocketReader | null): void {
     if (this.#over) return void socket.destroy();
     this.#sockets.push(socket);
-    if (linkReader) this.#linkReaders.push(linkReader);
+    if (socketReader) this.#socketReaders.push(socketReader);
     else
-      this.#stripedWriter.add(new LinkWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
+      this.#stripedWriter.add(new SocketWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
     this.onJoined?.();
   }
 
@@ -254,11 +254,11 @@ export class PeerLink {
    * Stops using parallel streams once other peers fetch too. One socket each fills the uplink, and more would only
    * compete.
    */
-  narrow(): void {
-    this.#stripedWriter.narrow();
+  useSingleStream(): void {
+    this.#stripedWriter.useSingleStream();
   }
 
-  get connectionCount(): number {
+  get socketCount(): number {
     return this.#sockets.length;
   }
 
@@ -278,33 +278,33 @@ export class PeerLink {
   }
 
   get isPaused(): boolean {
-    return this.#linkReaders.some(({ isPaused }) => isPaused);
+    return this.#socketReaders.some(({ isPaused }) => isPaused);
   }
 
   pause(reason: PauseReason): void {
-    for (const linkReader of this.#linkReaders) linkReader.pause(reason);
+    for (const socketReader of this.#socketReaders) socketReader.pause(reason);
   }
 
   resume(reason: PauseReason): void {
-    for (const linkReader of this.#linkReaders) linkReader.resume(reason);
+    for (const socketReader of this.#socketReaders) socketReader.resume(reason);
   }
 
   /** Resets the silence timer, because this side was not reading. */
-  excuse(): void {
-    this.#heardAtMs = performance.now();
+  resetIdleTimer(): void {
+    this.#lastReceivedAtMs = performance.now();
   }
 
   /** Closes the connection, and sends the reason if it is a refusal. Idempotent. */
   close(error: MtError = new MtError('CLOSED', 'The link was closed')): void {
     if (this.#over) return;
     if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED'))
-      this.#say('refused', error.toWire(PROTOCOL_VERSION_MIN));
+      this.#sendFrame('refused', error.toWire(PROTOCOL_VERSION_MIN));
     this.#over = error;
     clearInterval(this.#timer);
-    for (const linkWriter of this.#stripedWriter) linkWriter.end();
+    for (const socketWriter of this.#stripedWriter) socketWriter.end();
     // Destroyed at once, because a paused socket would never notice the end of the stream.
     if (this.role === 'download') this.#destroy();
-    for (const linkReader of this.#linkReaders) linkReader.end();
+    for (const socketReader of this.#socketReaders) socketReader.end();
     if (this.role === 'upload') setTimeout(() => this.#destroy(), LINGER_MS).unref();
     this.owner?.onClose(this, error);
   }
@@ -316,43 +316,43 @@ export class PeerLink {
     );
   }
 
-  #say<T extends PeerFrameType>(type: T, payload: Parameters<typeof encodePeerFrame<T>>[1]): void {
+  #sendFrame<T extends PeerFrameType>(type: T, payload: Parameters<typeof encodePeerFrame<T>>[1]): void {
     this.#put(encodePeerFrame(type, payload));
   }
 
   #put(frame: Buffer): void {
-    if (!this.#over) this.#main.put(frame);
+    if (!this.#over) this.#main.sendControl(frame);
   }
 
   #destroy(): void {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  get #patienceMs(): number {
+  get #idleTimeoutMs(): number {
     const unusualMs = Math.max(0, this.#waitMsMax - USUAL_SILENCE_MS);
     const usualMs = this.owner?.isSlow?.(this) ? SLOW_SILENT_MS_MAX : SILENT_MS_MAX;
-    return Math.min(PATIENCE_MS_MAX, usualMs + PATIENCE * unusualMs);
+    return Math.min(IDLE_TIMEOUT_MS_MAX, usualMs + SILENCE_FACTOR * unusualMs);
   }
 
   #checkAlive(): void {
     const nowMs = performance.now();
-    if (!this.isPaused && nowMs - this.#heardAtMs > this.#patienceMs) {
+    if (!this.isPaused && nowMs - this.#lastReceivedAtMs > this.#idleTimeoutMs) {
       this.#destroy();
       return this.fail(new MtError('CLOSED', 'The peer went silent'));
     }
-    if ([...this.#stripedWriter].some((linkWriter) => linkWriter.isStuck(nowMs))) {
+    if ([...this.#stripedWriter].some((socketWriter) => socketWriter.isStuck(nowMs))) {
       this.#destroy();
       return this.fail(new MtError('CLOSED', 'The peer does not read what it asked for'));
     }
     this.#aliveCount++;
     if ((this.role === 'upload' && this.#aliveCount <= FIRST_ECHOES) || this.#aliveCount % ECHO_EVERY === 0)
-      this.#askEcho();
-    else if (nowMs - this.#main.saidAtMs >= ALIVE_INTERVAL_MS) this.#say('ping', [0]);
+      this.#sendEcho();
+    else if (nowMs - this.#main.lastSentAtMs >= ALIVE_INTERVAL_MS) this.#sendFrame('ping', [0]);
   }
 
-  #askEcho(): void {
+  #sendEcho(): void {
     this.#echoes.set(this.#aliveCount, performance.now());
-    this.#say('ping', [this.#aliveCount]);
+    this.#sendFrame('ping', [this.#aliveCount]);
   }
 
   #onPong(id: number): void {

@@ -4,7 +4,7 @@
 // One TCP stream starts too slowly over a long round trip. Several distant receivers get one socket each and are paced,
 // because together they would overflow the router's queue.
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
-import type { LinkWriter } from './link-writer.ts';
+import type { SocketWriter } from './link-writer.ts';
 
 /** The half-life of the moving average of each socket's throughput. */
 const HALF_LIFE_MS = 1_000;
@@ -12,7 +12,7 @@ const HALF_LIFE_MS = 1_000;
 const ARRIVED_BYTES_MIN = 4 * BLOCK_SIZE;
 
 interface Lane {
-  readonly linkWriter: LinkWriter;
+  readonly socketWriter: SocketWriter;
   /** Written, and not yet acknowledged. */
   bytesUnderWay: number;
   /** The acknowledged bytes, with exponential decay. */
@@ -20,7 +20,7 @@ interface Lane {
 }
 
 export class StripedWriter {
-  readonly #main: LinkWriter;
+  readonly #main: SocketWriter;
   readonly #lanes: Lane[] = [];
   #last: Lane;
   /** For each piece in flight, the bytes on each lane. */
@@ -29,29 +29,29 @@ export class StripedWriter {
   #isNarrow = false;
 
   /** @param main the socket for control frames, which carries an offer before its content. */
-  constructor(main: LinkWriter) {
+  constructor(main: SocketWriter) {
     this.#main = main;
     this.#last = this.add(main);
   }
 
-  *[Symbol.iterator](): Generator<LinkWriter> {
-    for (const { linkWriter } of this.#lanes) yield linkWriter;
+  *[Symbol.iterator](): Generator<SocketWriter> {
+    for (const { socketWriter } of this.#lanes) yield socketWriter;
   }
 
-  add(linkWriter: LinkWriter): Lane {
-    const lane = { linkWriter, bytesUnderWay: 0, bytesArrived: 0 };
+  add(socketWriter: SocketWriter): Lane {
+    const lane = { socketWriter, bytesUnderWay: 0, bytesArrived: 0 };
     this.#lanes.push(lane);
     return lane;
   }
 
   /** Uses only the first socket from now on, unless a piece has already been acknowledged. */
-  narrow(): void {
+  useSingleStream(): void {
     this.#isNarrow ||= this.#lanes.every(({ bytesArrived }) => bytesArrived === 0);
   }
 
   /** The blocks queued on the socket that the next block would use. */
   get unsentBlocks(): number {
-    return this.#next.linkWriter.unsentBlocks;
+    return this.#next.socketWriter.unsentBlocks;
   }
 
   /**
@@ -65,8 +65,8 @@ export class StripedWriter {
     const { length } = bytes;
     lane.bytesUnderWay += length;
     if (piece !== null) this.#note(piece, lane, length);
-    if (lane.linkWriter !== this.#main) this.#main.flush();
-    lane.linkWriter.sendContent(bytes, () => {
+    if (lane.socketWriter !== this.#main) this.#main.flush();
+    lane.socketWriter.sendContent(bytes, () => {
       if (piece === null) lane.bytesUnderWay -= length;
       done();
     });
@@ -93,12 +93,12 @@ export class StripedWriter {
   get #next(): Lane {
     let [best] = this.#lanes as [Lane];
     if (this.#isNarrow) return best;
-    for (const lane of this.#lanes) if (callOptions(lane) < callOptions(best)) best = lane;
+    for (const lane of this.#lanes) if (expectedWaitOf(lane) < expectedWaitOf(best)) best = lane;
     return best;
   }
 }
 
 /** Returns the relative wait for the next block on this lane. */
-function callOptions({ bytesUnderWay, bytesArrived }: Lane): number {
+function expectedWaitOf({ bytesUnderWay, bytesArrived }: Lane): number {
   return (bytesUnderWay + BLOCK_SIZE) / (bytesArrived + ARRIVED_BYTES_MIN);
 }

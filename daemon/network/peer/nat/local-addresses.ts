@@ -60,7 +60,7 @@ export class LocalAddresses {
   }
 
   /** The address that a peer outside the local network would dial. */
-  get outer(): Address {
+  get external(): Address {
     const { announce, listenPort, mapped } = this.#options;
     if (announce) return this.main;
     const atRouter = mapped();
@@ -81,7 +81,7 @@ export class LocalAddresses {
   }
 
   /** Records this daemon's address as a tracker sees it. */
-  seenFrom(address: Address): void {
+  setObservedAddress(address: Address): void {
     this.#seen = isTunnelled({ seen: address }) ? null : address;
     if (this.#update()) this.#options.onMoved();
   }

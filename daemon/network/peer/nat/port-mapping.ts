@@ -16,9 +16,9 @@ import { onRouterAnnouncement } from './router-announcements.ts';
 const ROUTER_PORT = 5351;
 const ADDRESS = 0;
 const MAP_TCP = 2;
-const ANSWER = 128;
-const ADDRESS_ANSWER_SIZE = 12;
-const MAP_ANSWER_SIZE = 16;
+const RESPONSE = 128;
+const ADDRESS_RESPONSE_SIZE = 12;
+const MAP_RESPONSE_SIZE = 16;
 /** The requested lifetime: two hours, as the RFC recommends. */
 const TTL_S = 7_200;
 /** The first retransmission timeout. It doubles each time. */
@@ -127,16 +127,16 @@ export class PortMapping {
     const listenPort = this.#options.listenPort();
     if (listenPort === null) throw new Error('the daemon listens nowhere now');
     const { port } = listenPort;
-    const patience = { tries: TRIES, signal };
-    const host = (await request(socket, Buffer.of(0, ADDRESS), patience)).subarray(8, ADDRESS_ANSWER_SIZE);
+    const retries = { tries: TRIES, signal };
+    const host = (await request(socket, Buffer.of(0, ADDRESS), retries)).subarray(8, ADDRESS_RESPONSE_SIZE);
     if (!isOutside(host)) throw new Error(`the router says that its own address is ${host.join('.')}`);
     const wanted = this.#granted?.address.port ?? port;
-    const answer = await request(socket, mapRequest(port, wanted, TTL_S), patience);
-    const outside = answer.readUInt16BE(10);
-    const lifeMs = Math.min(answer.readUInt32BE(12), TTL_S) * 1_000;
-    if (outside === 0 || lifeMs === 0) throw new Error('the router granted nothing');
-    this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + lifeMs };
-    return lifeMs;
+    const response = await request(socket, mapRequest(port, wanted, TTL_S), retries);
+    const outside = response.readUInt16BE(10);
+    const ttlMs = Math.min(response.readUInt32BE(12), TTL_S) * 1_000;
+    if (outside === 0 || ttlMs === 0) throw new Error('the router granted nothing');
+    this.#granted = { address: { host: host.join('.'), port: outside }, port, endsAtMs: performance.now() + ttlMs };
+    return ttlMs;
   }
 
   async #withRouter<T>(work: (socket: Socket) => Promise<T>): Promise<T> {
@@ -170,28 +170,28 @@ function mapRequest(port: number, outside: number, seconds: number): Buffer {
  */
 async function request(
   socket: Socket,
-  question: Buffer,
+  packet: Buffer,
   { tries, signal }: { tries: number; signal?: AbortSignal },
 ): Promise<Buffer> {
-  const answered = Promise.withResolvers<Buffer>();
-  const onMessage = (answer: Buffer) => {
-    if (isAnswer(answer, question)) answered.resolve(answer);
+  const responded = Promise.withResolvers<Buffer>();
+  const onMessage = (response: Buffer) => {
+    if (isResponseTo(response, packet)) responded.resolve(response);
   };
-  socket.on('message', onMessage).once('error', answered.reject);
-  answered.promise.catch(() => {});
+  socket.on('message', onMessage).once('error', responded.reject);
+  responded.promise.catch(() => {});
   try {
     for (let n = 0; n < tries; n++) {
-      socket.send(question);
-      const answer = await Promise.race([
-        answered.promise,
+      socket.send(packet);
+      const response = await Promise.race([
+        responded.promise,
         sleep(WAIT_FIRST_MS * 2 ** n, null, { ref: false, ...(signal && { signal }) }),
       ]);
-      if (answer) return accepted(answer);
+      if (response) return accepted(response);
     }
   } finally {
     socket
       .off('message', onMessage)
-      .off('error', answered.reject)
+      .off('error', responded.reject)
       .on('error', () => {});
   }
   throw silent(socket.remoteAddress().address);
@@ -201,16 +201,16 @@ async function request(
  * Reports whether a packet responds to this request, and not to an earlier request for another port. A refusal may be
  * shorter than a result.
  */
-function isAnswer(answer: Buffer, question: Buffer): boolean {
-  if (answer.length < 8 || answer[0] !== 0 || answer[1] !== question[1]! + ANSWER) return false;
-  if (answer.readUInt16BE(2) !== 0) return true;
-  if (question[1] === ADDRESS) return answer.length >= ADDRESS_ANSWER_SIZE;
-  return answer.length >= MAP_ANSWER_SIZE && answer.readUInt16BE(8) === question.readUInt16BE(4);
+function isResponseTo(response: Buffer, packet: Buffer): boolean {
+  if (response.length < 8 || response[0] !== 0 || response[1] !== packet[1]! + RESPONSE) return false;
+  if (response.readUInt16BE(2) !== 0) return true;
+  if (packet[1] === ADDRESS) return response.length >= ADDRESS_RESPONSE_SIZE;
+  return response.length >= MAP_RESPONSE_SIZE && response.readUInt16BE(8) === packet.readUInt16BE(4);
 }
 
-function accepted(answer: Buffer): Buffer {
-  const result = answer.readUInt16BE(2);
-  if (result === 0) return answer;
+function accepted(response: Buffer): Buffer {
+  const result = response.readUInt16BE(2);
+  if (result === 0) return response;
   throw new Error(`the router refused: ${REFUSALS[result] ?? `result ${result}`}`);
 }
 

@@ -10,11 +10,11 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, type Reason, toMtError } from '../../../../codec/errors.ts';
 import type { TrackerPort, VersionRef } from '../../flow/ports.ts';
 import { HeadStarts } from './head-starts.ts';
-import { meetAtRelay, punch } from './traversal.ts';
+import { connectViaRelay, holePunch } from './traversal.ts';
 
 /** The timeout from the request to the peer's first message, relay included. */
 const CALL_MS_MAX = 12_000;
-const ASK_MS_MAX = 3_000;
+const REQUEST_MS_MAX = 3_000;
 /** Concurrent calls to one peer. Others are queued. */
 const CALLS_AT_ONCE_MAX = 8;
 
@@ -22,11 +22,11 @@ const CALLS_AT_ONCE_MAX = 8;
 const NO_RELAY = withCause('The peer was called and did not come, and there is no relay', 'no_relay');
 
 /** Receives the peer's connection, on which this side sends the hello. */
-export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;
+export type OnReversedSocket = (socket: TLSSocket, isRelayed: boolean) => void;
 
 interface Waiting {
   readonly fingerprint: string;
-  readonly onCalled: OnCalled;
+  readonly onReversalRequest: OnReversedSocket;
 }
 
 export class ReversalRequester {
@@ -36,7 +36,7 @@ export class ReversalRequester {
   readonly #waiting = new Map<string, Waiting>();
   readonly #headStarts = new HeadStarts();
   /** Queued calls by the peer's key, the running ones first. */
-  readonly #lines = new Map<string, (() => void)[]>();
+  readonly #queues = new Map<string, (() => void)[]>();
 
   /** @param key this daemon's private key. @param accept handles a connection as if our listener had accepted it. */
   constructor(trackers: TrackerPort, key: KeyObject, accept: (socket: Duplex) => void) {
@@ -54,7 +54,7 @@ export class ReversalRequester {
   call(
     file: VersionRef,
     peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly mayRelay: boolean },
-    onCalled: OnCalled,
+    onReversalRequest: OnReversedSocket,
     onFailed: (error: MtError) => void,
   ): () => void {
     const call = randomBytes(16).toString('hex');
@@ -73,16 +73,16 @@ export class ReversalRequester {
     };
     this.#waiting.set(call, {
       fingerprint: peer.fingerprint,
-      onCalled: (socket, isRelayed) => {
+      onReversalRequest: (socket, isRelayed) => {
         end();
         this.#headStarts.onConnected(peer.fingerprint, isRelayed, performance.now());
-        onCalled(socket, isRelayed);
+        onReversalRequest(socket, isRelayed);
       },
     });
     const leave = this.#enqueue(peer.fingerprint, () => {
       let why: Reason = { message: 'The peer was called and did not come' };
       timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);
-      this.#ask(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
+      this.#request(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
         if (!hasRelay) why = NO_RELAY;
       }, fail);
     });
@@ -91,15 +91,15 @@ export class ReversalRequester {
 
   /** Queues a call to a peer. @returns a function that leaves the queue and starts the next call. */
   #enqueue(sharer: string, begin: () => void): () => void {
-    const line = this.#lines.get(sharer) ?? [];
-    this.#lines.set(sharer, line);
+    const line = this.#queues.get(sharer) ?? [];
+    this.#queues.set(sharer, line);
     if (line.push(begin) <= CALLS_AT_ONCE_MAX) begin();
     return () => {
       const place = line.indexOf(begin);
       if (place < 0) return;
       line.splice(place, 1);
       if (place < CALLS_AT_ONCE_MAX) line[CALLS_AT_ONCE_MAX - 1]?.();
-      if (line.length === 0) this.#lines.delete(sharer);
+      if (line.length === 0) this.#queues.delete(sharer);
     };
   }
 
@@ -113,12 +113,12 @@ export class ReversalRequester {
   }
 
   /** Matches an incoming connection to its call. @returns null if the call is unknown, or was made to another peer. */
-  take(call: string, fingerprint: string): OnCalled | null {
+  take(call: string, fingerprint: string): OnReversedSocket | null {
     const waiting = this.#waiting.get(call);
-    return waiting?.fingerprint === fingerprint ? waiting.onCalled : null;
+    return waiting?.fingerprint === fingerprint ? waiting.onReversalRequest : null;
   }
 
-  async #ask(
+  async #request(
     file: VersionRef,
     peer: {
       readonly fingerprint: string;
@@ -128,13 +128,13 @@ export class ReversalRequester {
     },
     signal: AbortSignal,
   ): Promise<{ hasRelay: boolean }> {
-    const answer = await this.#trackers.callPeer(file, peer, { timeoutMs: ASK_MS_MAX, signal });
+    const answer = await this.#trackers.callPeer(file, peer, { timeoutMs: REQUEST_MS_MAX, signal });
     const { seen, meeting, from = this.#trackers.localEnd() } = answer;
-    if (from) punch(from, seen, signal).then(this.#accept, () => {});
+    if (from) holePunch(from, seen, signal).then(this.#accept, () => {});
     if (meeting && peer.mayRelay) {
       await sleep(this.#headStarts.msFor(peer.fingerprint, performance.now()), null, { signal });
       // A failed relay does not end the call, since a direct connection may still succeed.
-      await meetAtRelay(meeting, this.#trackers, this.#key, signal).then(this.#accept, () => {});
+      await connectViaRelay(meeting, this.#trackers, this.#key, signal).then(this.#accept, () => {});
     }
     return { hasRelay: meeting !== null };
   }

@@ -15,10 +15,10 @@ import { connectTcp } from '../../../base/system/connect.ts';
 import type { TrackerPort } from '../../flow/ports.ts';
 import { fingerprintOfPeer } from '../auth/tls.ts';
 import { HeadStarts } from './head-starts.ts';
-import { meetAtRelay, punch } from './traversal.ts';
+import { connectViaRelay, holePunch } from './traversal.ts';
 
 /** The timeout of one call, relay included. The caller's is slightly longer. */
-const ANSWER_MS_MAX = 10_000;
+const DIAL_BACK_MS_MAX = 10_000;
 const CALLS_AT_ONCE_MAX = 64;
 /**
  * The limit on concurrent calls per caller: twice what a caller starts at once, since it sees a call end before this
@@ -53,7 +53,7 @@ export class ReversalResponder {
     this.#options = options;
   }
 
-  answer(call: PeerCall): void {
+  dialBack(call: PeerCall): void {
     const { fingerprint, group_id: group, file_name: file } = call;
     const { check, log } = this.#options;
     try {
@@ -78,13 +78,13 @@ export class ReversalResponder {
   async #dial(call: PeerCall): Promise<void> {
     const { trackers, accept } = this.#options;
     const found = new AbortController();
-    const signal = AbortSignal.any([found.signal, this.#stop.signal, AbortSignal.timeout(ANSWER_MS_MAX)]);
+    const signal = AbortSignal.any([found.signal, this.#stop.signal, AbortSignal.timeout(DIAL_BACK_MS_MAX)]);
     const from = trackers.localEnd();
     const ways: { way: Promise<Duplex>; relayed: boolean }[] = call.addresses.map((address) => ({
       way: connectTcp(address, signal),
       relayed: false,
     }));
-    if (from) ways.push({ way: punch(from, call.seen, signal), relayed: false });
+    if (from) ways.push({ way: holePunch(from, call.seen, signal), relayed: false });
     ways.push({ way: this.#viaRelay(call, signal), relayed: true });
     const secured = ways.map(async ({ way, relayed }) => {
       const socket = await this.#secure(await way, call, signal);
@@ -103,7 +103,7 @@ export class ReversalResponder {
   async #viaRelay({ meeting, fingerprint }: PeerCall, signal: AbortSignal): Promise<Duplex> {
     if (!meeting) throw new MtError('CLOSED', 'There is no relay');
     await sleep(this.#headStarts.msFor(fingerprint, performance.now()), null, { signal });
-    return meetAtRelay(meeting, this.#options.trackers, this.#options.key, signal);
+    return connectViaRelay(meeting, this.#options.trackers, this.#options.key, signal);
   }
 
   /** Runs the TLS handshake and verifies the caller's key. A gateway has many keys, and chooses one by the server name. */

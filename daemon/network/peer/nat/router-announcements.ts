@@ -6,7 +6,7 @@ import { createSocket } from 'node:dgram';
 const ALL_HOSTS = '224.0.0.1';
 const PORT = 5350;
 const ANNOUNCEMENT_SIZE = 12;
-const ADDRESS_ANSWER = 128;
+const ADDRESS_RESPONSE = 128;
 
 /**
  * Listens for routers' announcements. If the port cannot be bound, none arrive, and mappings are renewed on their usual
@@ -18,7 +18,7 @@ export function onRouterAnnouncement(onAnnounced: (from: string) => void): () =>
   // Other NAT-PMP clients on this computer listen there too.
   const socket = createSocket({ type: 'udp4', reuseAddr: true }).unref();
   socket.on('message', (bytes, { address }) => {
-    if (bytes.length >= ANNOUNCEMENT_SIZE && bytes[0] === 0 && bytes[1] === ADDRESS_ANSWER) onAnnounced(address);
+    if (bytes.length >= ANNOUNCEMENT_SIZE && bytes[0] === 0 && bytes[1] === ADDRESS_RESPONSE) onAnnounced(address);
   });
   // Windows does not bind to a multicast address.
   socket.once('error', () => socket.on('error', () => {}).bind(PORT));

@@ -6,9 +6,9 @@ import type { KeyObject } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { proveFor, RELAY_SELECTOR, readRelayFrame, writeRelayFrame } from '../../../../codec/auth/relay.ts';
+import { signRelayChallenge, RELAY_SELECTOR, readRelayFrame, writeRelayFrame } from '../../../../codec/auth/relay.ts';
 import { type Address, plainHost } from '../../../../codec/ids.ts';
-import type { Meeting } from '../../../../codec/tracker/reach.ts';
+import type { RelayMeeting } from '../../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../../codec/tracker/tunnelled.ts';
 import { connectTcp } from '../../../base/system/connect.ts';
 import type { TrackerPort } from '../../flow/ports.ts';
@@ -22,7 +22,7 @@ const RETRY_PAUSE_MS = 100;
  * @param from the local end of a tracker connection.
  * @param to the peer's address as its tracker sees it.
  */
-export async function punch(from: Address, to: Address, signal: AbortSignal): Promise<Socket> {
+export async function holePunch(from: Address, to: Address, signal: AbortSignal): Promise<Socket> {
   if (from.host.includes(':') !== plainHost(to.host).includes(':')) throw new Error('one has IPv4 and the other IPv6');
   if (isTunnelled({ seen: to })) throw new Error('the peer uses the tunnel');
   for (;;) {
@@ -40,8 +40,8 @@ export async function punch(from: Address, to: Address, signal: AbortSignal): Pr
  * Connects through a relay, as a last resort. Both sides dial the relay, which forwards their encrypted traffic.
  * @param key this daemon's private key.
  */
-export async function meetAtRelay(
-  { address, tracker, pass }: Meeting,
+export async function connectViaRelay(
+  { address, tracker, pass }: RelayMeeting,
   trackers: Pick<TrackerPort, 'connectTo'>,
   key: KeyObject,
   signal: AbortSignal,
@@ -55,7 +55,7 @@ export async function meetAtRelay(
   try {
     if (tracker !== undefined) socket.write(Uint8Array.of(RELAY_SELECTOR));
     const { nonce } = await readRelayFrame(socket, 'challenge');
-    writeRelayFrame(socket, 'meet', proveFor(pass, nonce, key));
+    writeRelayFrame(socket, 'meet', signRelayChallenge(pass, nonce, key));
     await readRelayFrame(socket, 'met');
     return socket;
   } catch (error) {

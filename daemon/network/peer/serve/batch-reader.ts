@@ -4,13 +4,13 @@
 import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } from 'node:fs';
 import { isMtError } from '../../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { AS_PLACE, CAN_HOLD, rootOf } from '../../../../codec/system/files/open-files.ts';
+import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../../../codec/system/files/open-files.ts';
 import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../../../codec/tracker/batch.ts';
 import { attributesOf } from '../../../base/system/attributes.ts';
-import { Descent } from '../../../base/system/directory-handle.ts';
+import { PathResolver } from '../../../base/system/directory-handle.ts';
 import { isErrno, transientError } from '../../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
-import type { Copies } from '../../../storage/local-content/copies.ts';
+import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { LocalCopy } from '../../../storage/local-content/holder.ts';
 
 /** The time slice. Commands and other transfers wait at most this long, plus one file. */
@@ -24,7 +24,7 @@ interface OpenFile {
 }
 
 export class BatchReader {
-  readonly #copies: Copies;
+  readonly #copies: LocalCopies;
   readonly #groupId: string;
   readonly #hashes: readonly Uint8Array[];
   #next = 0;
@@ -34,9 +34,9 @@ export class BatchReader {
    * The folder's root. It is open during one slice only, so that reading stops when a directory is moved out of the
    * folder.
    */
-  #root: { readonly path: string; readonly fd: number; readonly descent: Descent } | null = null;
+  #root: { readonly path: string; readonly fd: number; readonly descent: PathResolver } | null = null;
 
-  constructor(copies: Copies, groupId: string, hashes: readonly Uint8Array[]) {
+  constructor(copies: LocalCopies, groupId: string, hashes: readonly Uint8Array[]) {
     this.#copies = copies;
     this.#groupId = groupId;
     this.#hashes = hashes;
@@ -107,10 +107,10 @@ export class BatchReader {
     const { root, relative } = within;
     if (this.#root?.path !== root) {
       this.#closeRoot();
-      const fd = openSync(root, AS_PLACE);
-      const held = rootOf(fd, root);
-      this.#root = { path: root, fd, descent: new Descent(held) };
-      if ((CAN_HOLD ? realpathSync.native(held) : realpathSync(held)) !== root) {
+      const fd = openSync(root, DIRECTORY_HANDLE_FLAGS);
+      const held = pathThroughFd(fd, root);
+      this.#root = { path: root, fd, descent: new PathResolver(held) };
+      if ((HAS_PROC_FD ? realpathSync.native(held) : realpathSync(held)) !== root) {
         this.#closeRoot();
         return null;
       }

@@ -4,30 +4,30 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
-import { LINK_BATCHES_MAX } from '../../../../codec/tracker/batch.ts';
+import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import { type PeerLink, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
+import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import type { BatchReader } from './batch-reader.ts';
 
 type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 
 export class BatchSender {
-  readonly #link: PeerLink;
+  readonly #connection: PeerConnection;
   readonly #resources: SendResources;
   /** The batches by number, in round-robin order. `reader` is null while the ticket is being checked. */
   readonly #batches = new Map<number, { reader: BatchReader | null }>();
   #isSending = false;
 
-  constructor(link: PeerLink, resources: SendResources) {
-    this.#link = link;
+  constructor(connection: PeerConnection, resources: SendResources) {
+    this.#connection = connection;
     this.#resources = resources;
   }
 
   /** Adds a batch, and sends it once admitted. @param admit checks the ticket. Its error closes the connection. */
   add(number: number, admit: () => Promise<BatchReader>): void {
-    if (this.#batches.has(number) || this.#batches.size >= LINK_BATCHES_MAX) {
-      return this.#link.fail(new MtError('PROTOCOL', `batch: expected at most ${LINK_BATCHES_MAX}, each number once`));
+    if (this.#batches.has(number) || this.#batches.size >= BATCHES_PER_CONNECTION_MAX) {
+      return this.#connection.fail(new MtError('PROTOCOL', `batch: expected at most ${BATCHES_PER_CONNECTION_MAX}, each number once`));
     }
     const batch: { reader: BatchReader | null } = { reader: null };
     this.#batches.set(number, batch);
@@ -36,7 +36,7 @@ export class BatchSender {
         batch.reader = reader;
         return this.#send();
       })
-      .catch((error: unknown) => this.#link.fail(error));
+      .catch((error: unknown) => this.#connection.fail(error));
   }
 
   cancel(number: number): void {
@@ -52,12 +52,12 @@ export class BatchSender {
     if (this.#isSending) return;
     this.#isSending = true;
     const { buffers, upLimiter } = this.#resources;
-    const { userId } = this.#link;
+    const { userId } = this.#connection;
     while (this.#nextBatch()) {
       const into = await buffers.takeWhenFree(userId);
       const next = this.#nextBatch();
       if (!next) {
-        buffers.give(into, userId);
+        buffers.release(into, userId);
         break;
       }
       const { number, reader } = next;
@@ -66,7 +66,7 @@ export class BatchSender {
       try {
         size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
       } catch (error) {
-        buffers.give(into, userId);
+        buffers.release(into, userId);
         throw error;
       }
       if (this.#batches.delete(number) && !reader.isDone) this.#batches.set(number, { reader });
@@ -82,18 +82,18 @@ export class BatchSender {
    */
   async #sendBlock(buffer: Buffer, block: BlockHeader): Promise<void> {
     const { buffers, upLimiter, upMeter } = this.#resources;
-    const link = this.#link;
+    const connection = this.#connection;
     await new Promise<void>((resolve) => {
-      if (upLimiter.take(block.size, link.userId, resolve)) resolve();
+      if (upLimiter.take(block.size, connection.userId, resolve)) resolve();
     });
     writeBlockFrameHeader(buffer, block);
     upMeter.add(block.size);
     await new Promise<void>((resolve) => {
-      link.sendContent(buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + block.size), () => {
-        buffers.give(buffer, link.userId);
+      connection.sendContent(buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + block.size), () => {
+        buffers.release(buffer, connection.userId);
         resolve();
       });
-      if (link.unsentBlocks < UNSENT_BLOCKS_MAX) resolve();
+      if (connection.unsentBlocks < UNSENT_BLOCKS_MAX) resolve();
     });
   }
 

@@ -3,20 +3,20 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../../codec/errors.ts';
 import { hexOf } from '../../../base/system/hex.ts';
-import type { Copies } from '../../../storage/local-content/copies.ts';
-import type { Claim } from '../../../storage/local-content/holder.ts';
-import type { Detail } from '../connection/link-messages.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
+import type { LocalCopies } from '../../../storage/local-content/copies.ts';
+import type { CopyClaim } from '../../../storage/local-content/holder.ts';
+import type { ExtensionMessage } from '../connection/link-messages.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
 
 /** Copies that are checked in one turn of the event loop. */
 const SLICE_COPIES = 100;
 
-export class Confirmer {
-  readonly #copies: Copies;
+export class ProofResponder {
+  readonly #copies: LocalCopies;
   /** The connections with a request in progress. Each may have only one. */
-  readonly #busy = new WeakSet<PeerLink>();
+  readonly #busy = new WeakSet<PeerConnection>();
 
-  constructor(copies: Copies) {
+  constructor(copies: LocalCopies) {
     this.#copies = copies;
   }
 
@@ -24,22 +24,22 @@ export class Confirmer {
    * Checks the requested copies and sends the results. The connection's ticket has shown that its peer is a member of
    * the group.
    */
-  answer(link: PeerLink, groupId: string, { piece, copies }: Extract<Detail, { type: 'confirm' }>): void {
-    if (this.#busy.has(link)) return link.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
-    this.#busy.add(link);
+  respond(connection: PeerConnection, groupId: string, { piece, copies }: Extract<ExtensionMessage, { type: 'confirm' }>): void {
+    if (this.#busy.has(connection)) return connection.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
+    this.#busy.add(connection);
     this.#check(
       groupId,
       copies.map(([hash, path]) => ({ hash: hexOf(hash), path })),
     ).then(
       (answers) => {
-        this.#busy.delete(link);
-        link.tell({ type: 'confirmed', piece, answers });
+        this.#busy.delete(connection);
+        connection.sendExtension({ type: 'confirmed', piece, answers });
       },
-      (error: unknown) => link.fail(error),
+      (error: unknown) => connection.fail(error),
     );
   }
 
-  async #check(groupId: string, claims: readonly Claim[]): Promise<boolean[]> {
+  async #check(groupId: string, claims: readonly CopyClaim[]): Promise<boolean[]> {
     const answers: boolean[] = [];
     for (let start = 0; start < claims.length; start += SLICE_COPIES) {
       answers.push(...this.#copies.confirm(groupId, claims.slice(start, start + SLICE_COPIES)));

@@ -6,80 +6,80 @@ import { MtError } from '../../../../codec/errors.ts';
 import { HASH_SIZE } from '../../../../codec/tracker/batch.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
-import type { Copies } from '../../../storage/local-content/copies.ts';
+import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { TicketBearers } from '../auth/ticket-bearers.ts';
 import type { TicketCheck } from '../auth/ticket-check.ts';
-import type { Detail } from '../connection/link-messages.ts';
-import type { LinkOwner, PeerLink } from '../connection/peer-link.ts';
+import type { ExtensionMessage } from '../connection/link-messages.ts';
+import type { ConnectionOwner, PeerConnection } from '../connection/peer-link.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { BatchReader } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
-import type { Confirmer } from './confirmer.ts';
+import type { ProofResponder } from './confirmer.ts';
 
-export interface GroupLinksParts {
-  readonly copies: Copies;
+export interface GroupConnectionsDeps {
+  readonly copies: LocalCopies;
   readonly tickets: TicketCheck;
   readonly bearers: TicketBearers;
   readonly resources: SwarmResources;
-  readonly confirmer: Confirmer;
+  readonly confirmer: ProofResponder;
 }
 
-export class GroupLinks implements LinkOwner {
-  readonly #parts: GroupLinksParts;
-  readonly #links = new Map<PeerLink, { readonly groupId: string; readonly batches: BatchSender }>();
+export class GroupConnections implements ConnectionOwner {
+  readonly #deps: GroupConnectionsDeps;
+  readonly #connections = new Map<PeerConnection, { readonly groupId: string; readonly batches: BatchSender }>();
 
-  constructor(parts: GroupLinksParts) {
-    this.#parts = parts;
+  constructor(deps: GroupConnectionsDeps) {
+    this.#deps = deps;
   }
 
   /** Adopts a connection. Must be called synchronously after its handshake. */
-  add(link: PeerLink, groupId: string): void {
-    link.owner = this;
-    this.#links.set(link, { groupId, batches: new BatchSender(link, this.#parts.resources) });
+  add(connection: PeerConnection, groupId: string): void {
+    connection.owner = this;
+    this.#connections.set(connection, { groupId, batches: new BatchSender(connection, this.#deps.resources) });
   }
 
   /** Returns each connection with its group. */
-  entries(): [PeerLink, string][] {
-    return [...this.#links].map(([link, { groupId }]) => [link, groupId]);
+  entries(): [PeerConnection, string][] {
+    return [...this.#connections].map(([connection, { groupId }]) => [connection, groupId]);
   }
 
   /** Closes a group's connections, or with null those of all groups. */
   close(groupId: string | null, error: MtError): void {
-    for (const [link, group] of this.entries()) if (groupId === null || groupId === group) link.close(error);
+    for (const [connection, group] of this.entries()) if (groupId === null || groupId === group) connection.close(error);
   }
 
-  onDetail(link: PeerLink, detail: Detail): void {
-    const { groupId, batches } = this.#links.get(link)!;
-    if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(link, groupId, detail));
-    if (detail.type === 'confirm') return this.#parts.confirmer.answer(link, groupId, detail);
-    link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
+  onExtension(connection: PeerConnection, detail: ExtensionMessage): void {
+    const { groupId, batches } = this.#connections.get(connection)!;
+    if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(connection, groupId, detail));
+    if (detail.type === 'confirm') return this.#deps.confirmer.respond(connection, groupId, detail);
+    connection.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
   }
 
-  onMessage(link: PeerLink, message: PieceMessage): void {
-    if (message.type === 'cancel') this.#links.get(link)?.batches.cancel(message.piece);
+  onMessage(connection: PeerConnection, message: PieceMessage): void {
+    if (message.type === 'cancel') this.#connections.get(connection)?.batches.cancel(message.piece);
   }
 
   /** Validates a batch request and its ticket, and returns its reader. @throws MtError PROTOCOL, FORBIDDEN */
   async #admitBatch(
-    link: PeerLink,
+    connection: PeerConnection,
     groupId: string,
-    { ticket, hashes, wanted }: Extract<Detail, { type: 'batch' }>,
+    { ticket, hashes, wanted }: Extract<ExtensionMessage, { type: 'batch' }>,
   ): Promise<BatchReader> {
     const indexes = Bitfield.fromBytes(wanted, hashes.length / HASH_SIZE);
     if (!indexes?.count) throw new MtError('PROTOCOL', 'batch: expected one bit for each hash, at least one set');
-    await this.#accept(link, this.#parts.tickets.readBatch(ticket, { groupId, fingerprint: link.fingerprint, hashes }));
+    await this.#accept(connection, this.#deps.tickets.verifyBatch(ticket, { groupId, fingerprint: connection.fingerprint, hashes }));
     const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
-    return new BatchReader(this.#parts.copies, groupId, chosen);
+    return new BatchReader(this.#deps.copies, groupId, chosen);
   }
 
   /** Checks a ticket's bearer, and keeps the connection open until the ticket expires. @throws MtError FORBIDDEN */
-  async #accept(link: PeerLink, grant: Grant): Promise<void> {
-    await this.#parts.bearers.confirm(grant);
-    this.#parts.tickets.extend(link, grant);
+  async #accept(connection: PeerConnection, grant: Grant): Promise<void> {
+    await this.#deps.bearers.confirm(grant);
+    this.#deps.tickets.extend(connection, grant);
   }
 
-  onClose(link: PeerLink): void {
-    this.#links.get(link)?.batches.close();
-    this.#links.delete(link);
+  onClose(connection: PeerConnection): void {
+    this.#connections.get(connection)?.batches.close();
+    this.#connections.delete(connection);
   }
 }

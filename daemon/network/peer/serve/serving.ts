@@ -16,17 +16,17 @@ import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { ServableShare } from '../../../storage/database/share-store.ts';
 import { pieceIoFor } from '../../../storage/disk/piece-io.ts';
 import { compareShare } from '../../../storage/disk/tree/tree-index.ts';
-import type { Place } from '../../../storage/local-content/holder.ts';
+import type { HashedFile } from '../../../storage/local-content/holder.ts';
 import type { PeerPorts } from '../../flow/ports.ts';
-import { isMatch, type Revocation } from '../auth/revocations.ts';
+import { revocationApplies, type Revocation } from '../auth/revocations.ts';
 import { TicketBearers } from '../auth/ticket-bearers.ts';
 import { TicketCheck } from '../auth/ticket-check.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
-import type { Admitted, Gate } from '../listener.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
+import type { AdmittedPeer, AdmissionGate } from '../listener.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { Swarm } from '../swarm/swarm.ts';
-import { Confirmer } from './confirmer.ts';
-import { GroupLinks } from './group-links.ts';
+import { ProofResponder } from './confirmer.ts';
+import { GroupConnections } from './group-links.ts';
 
 const WATCH_MS = 1_000;
 /** An unused share is closed after this many consecutive checks. */
@@ -39,13 +39,13 @@ interface Served extends FileRef {
   readonly swarm: Swarm;
   readonly manifestHash: Uint8Array;
   /** The complete file that is served; null while it is a download. */
-  content: Place | null;
+  content: HashedFile | null;
   idleWatches: number;
   /** When the file is next checked, by performance.now(). */
   checkAtMs: number;
 }
 
-export class Serving implements Gate {
+export class PeerServer implements AdmissionGate {
   readonly #ports: PeerPorts;
   readonly #resources: SwarmResources;
   readonly #log: Logger;
@@ -58,7 +58,7 @@ export class Serving implements Gate {
   readonly #opening = new Map<string, Promise<Served>>();
   readonly #tickets: TicketCheck;
   readonly #bearers: TicketBearers;
-  readonly #groupLinks: GroupLinks;
+  readonly #groupConnections: GroupConnections;
   readonly #timer: Ticker;
 
   constructor(ports: PeerPorts, resources: SwarmResources, log: Logger) {
@@ -68,20 +68,20 @@ export class Serving implements Gate {
     const { copies, trackers, identity } = ports;
     this.#tickets = new TicketCheck(identity);
     this.#bearers = new TicketBearers(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
-    this.#groupLinks = new GroupLinks({
+    this.#groupConnections = new GroupConnections({
       copies,
       tickets: this.#tickets,
       bearers: this.#bearers,
       resources,
-      confirmer: new Confirmer(copies),
+      confirmer: new ProofResponder(copies),
     });
     this.#timer = every(WATCH_MS, () => this.#watch());
   }
 
-  async admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
+  async admit(hello: WantHello, fingerprint: string): Promise<AdmittedPeer> {
     if (fingerprint === this.#ports.identity.fingerprint) throw new MtError('FORBIDDEN', 'This daemon dialled itself');
     const file = { groupId: hello.group_id, fileName: hello.file_name };
-    const ticket = this.#tickets.read(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
+    const ticket = this.#tickets.verify(hello.ticket, { ...file, fingerprint, manifestHash: hello.manifest_hash });
     await this.#bearers.confirm(ticket);
     this.#tickets.requireValid(ticket);
     if (hello.small_files) return this.#admitToGroup(ticket);
@@ -89,29 +89,29 @@ export class Serving implements Gate {
     return {
       ticket,
       attributes: served.content && (await served.swarm.file.attributes()),
-      isLone: served.swarm.links('upload').next().done === true, // evaluated after the await
-      enter: (link) => {
+      isOnlyReceiver: served.swarm.connections('upload').next().done === true, // evaluated after the await
+      enter: (connection) => {
         served.idleWatches = 0;
         // The user was removed, or the share ended, during the handshake.
         if (!this.#isServed(served) || this.#tickets.isVoid(ticket)) {
-          link.close(NO_LONGER_VALID);
+          connection.close(NO_LONGER_VALID);
           return;
         }
-        served.swarm.addLink(link, hello.have);
+        served.swarm.addConnection(connection, hello.have);
       },
     };
   }
 
-  #admitToGroup(ticket: Ticket): Admitted {
-    const enter = (link: PeerLink) =>
-      this.#tickets.isVoid(ticket) ? link.close(NO_LONGER_VALID) : this.#groupLinks.add(link, ticket.group_id);
-    return { ticket, attributes: null, isLone: false, enter };
+  #admitToGroup(ticket: Ticket): AdmittedPeer {
+    const enter = (connection: PeerConnection) =>
+      this.#tickets.isVoid(ticket) ? connection.close(NO_LONGER_VALID) : this.#groupConnections.add(connection, ticket.group_id);
+    return { ticket, attributes: null, isOnlyReceiver: false, enter };
   }
 
   /** Authorises a connection reversal before the caller is dialled. @throws MtError FORBIDDEN or NO_SUCH_SHARE */
   checkCall({ group_id: groupId, file_name: fileName, fingerprint, ticket: bytes }: PeerCall): void {
     const file = { groupId, fileName };
-    const ticket = this.#tickets.read(bytes, { ...file, fingerprint });
+    const ticket = this.#tickets.verify(bytes, { ...file, fingerprint });
     this.#tickets.requireValid(ticket);
     const isForProof = sameBytes(ticket.manifest_hash, NO_CONTENT_HASH);
     if (!isForProof && !this.has(file, ticket.manifest_hash)) throw notShared();
@@ -142,23 +142,23 @@ export class Serving implements Gate {
   }
 
   /** Validates a renewed ticket, and closes the connection if it is invalid. */
-  renewTicket(file: FileRef, manifestHash: Uint8Array, link: PeerLink, bytes: Uint8Array): void {
-    this.#tickets.renew(link, bytes, { ...file, manifestHash });
+  renewTicket(file: FileRef, manifestHash: Uint8Array, connection: PeerConnection, bytes: Uint8Array): void {
+    this.#tickets.renew(connection, bytes, { ...file, manifestHash });
   }
 
   /** Closes the connections of these users or daemons in all swarms, and refuses them from now on. */
   revoke(revocation: Revocation): void {
     this.#tickets.revoke(revocation);
-    const isMeant = ({ userId, fingerprint }: PeerLink, groupId: string) =>
-      isMatch(revocation, { userId, fingerprint, groupId });
-    const served = this.#all().flatMap(({ swarm, groupId }) => allLinks(swarm).map((link) => [link, groupId] as const));
-    for (const [link, groupId] of [...served, ...this.#groupLinks.entries()])
-      if (isMeant(link, groupId)) link.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
+    const isMeant = ({ userId, fingerprint }: PeerConnection, groupId: string) =>
+      revocationApplies(revocation, { userId, fingerprint, groupId });
+    const served = this.#all().flatMap(({ swarm, groupId }) => allConnections(swarm).map((connection) => [connection, groupId] as const));
+    for (const [connection, groupId] of [...served, ...this.#groupConnections.entries()])
+      if (isMeant(connection, groupId)) connection.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
   }
 
   /** Rechecks all connected peers after the event stream has restarted. */
   onGap(): void {
-    const connected = this.#uploadLinks().map(([{ userId, fingerprint }, groupId]) => ({
+    const connected = this.#uploadConnections().map(([{ userId, fingerprint }, groupId]) => ({
       userId,
       fingerprint,
       groupId,
@@ -167,11 +167,11 @@ export class Serving implements Gate {
   }
 
   /** Returns all upload connections, with the group of each. */
-  #uploadLinks(): [PeerLink, string][] {
+  #uploadConnections(): [PeerConnection, string][] {
     const served = this.#all().flatMap(({ swarm, groupId }) =>
-      [...swarm.links('upload')].map((link): [PeerLink, string] => [link, groupId]),
+      [...swarm.connections('upload')].map((connection): [PeerConnection, string] => [connection, groupId]),
     );
-    return [...served, ...this.#groupLinks.entries()];
+    return [...served, ...this.#groupConnections.entries()];
   }
 
   noteEpoch(groupId: string, epoch: number, isGap: boolean): void {
@@ -190,7 +190,7 @@ export class Serving implements Gate {
       if (isOfGroup && (!which?.fileName || names.includes(which.fileName))) this.#close(served);
     }
     if (!which?.fileName)
-      this.#groupLinks.close(
+      this.#groupConnections.close(
         which?.groupId ?? null,
         new MtError('NO_SUCH_SHARE', 'Nothing of the group is shared from here'),
       );
@@ -237,7 +237,7 @@ export class Serving implements Gate {
       events: {
         onBanned: ({ userId }, reason) =>
           this.#log.warn({ user: userId, group: groupId, file: fileName, reason }, 'a peer broke the protocol'),
-        onTicket: (link, ticket) => this.renewTicket(file, wanted, link, ticket),
+        onTicket: (connection, ticket) => this.renewTicket(file, wanted, connection, ticket),
       },
     });
     const served: Served = { groupId, fileName, swarm, manifestHash: wanted, content, idleWatches: 0, checkAtMs: 0 };
@@ -246,19 +246,19 @@ export class Serving implements Gate {
   }
 
   #watch(): void {
-    for (const [link, groupId] of this.#uploadLinks()) this.#tickets.watch(link, groupId);
+    for (const [connection, groupId] of this.#uploadConnections()) this.#tickets.closeIfExpired(connection, groupId);
     for (const served of this.#all()) {
       if (!served.content) continue;
-      served.idleWatches = served.swarm.linkCount > 0 ? 0 : served.idleWatches + 1;
+      served.idleWatches = served.swarm.connectionCount > 0 ? 0 : served.idleWatches + 1;
       if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(served);
-      else if (served.swarm.linkCount > 0 && performance.now() >= served.checkAtMs) {
+      else if (served.swarm.connectionCount > 0 && performance.now() >= served.checkAtMs) {
         void this.#checkFile(served, served.content);
       }
     }
   }
 
   /** Detects a changed file within a second, or a little later in a large directory. */
-  async #checkFile(served: Served, content: Place): Promise<void> {
+  async #checkFile(served: Served, content: HashedFile): Promise<void> {
     const beganMs = performance.now();
     served.checkAtMs = Number.POSITIVE_INFINITY;
     const found = await compareShare(content);
@@ -318,8 +318,8 @@ function servablePieces(pieceCount: number, corrupt: Uint8Array | null | undefin
   return have.toBytes();
 }
 
-function allLinks(swarm: Swarm): PeerLink[] {
-  return [...swarm.links('upload'), ...swarm.links('download')];
+function allConnections(swarm: Swarm): PeerConnection[] {
+  return [...swarm.connections('upload'), ...swarm.connections('download')];
 }
 
 function notShared(): MtError {

@@ -4,17 +4,17 @@ import { LRUCache } from 'lru-cache';
 import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../../codec/content/chunk-signatures.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { Detail, Parts } from '../connection/link-messages.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
+import type { ExtensionMessage, PieceRanges } from '../connection/link-messages.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
 
 /** Queued requests per peer. Our own client sends fewer at once. */
-export const WAITING_MAX = 64;
+export const DELTA_REQUESTS_MAX = 64;
 /** Cached signature lists, since rehashing a large piece for every peer would delay all of them. */
 const CACHED_SIGNATURES_MAX = 256;
 
 export class DeltaServer {
   readonly #file: PieceFile;
-  readonly #waiting = new Map<PeerLink, number[]>();
+  readonly #waiting = new Map<PeerConnection, number[]>();
   readonly #signatures = new LRUCache<number, Uint8Array>({ max: CACHED_SIGNATURES_MAX });
   #isWorking = false;
 
@@ -27,29 +27,29 @@ export class DeltaServer {
    * @param sendParts sends these byte ranges of the piece.
    * @throws MtError PROTOCOL
    */
-  onDetail(link: PeerLink, detail: Detail, sendParts: (parts: Parts) => void): void {
-    if (detail.type === 'describe') this.#describe(link, detail.piece);
+  onExtension(connection: PeerConnection, detail: ExtensionMessage, sendParts: (parts: PieceRanges) => void): void {
+    if (detail.type === 'describe') this.#describe(connection, detail.piece);
     if (detail.type !== 'parts') return;
     this.#requireWithin(detail.piece, detail.parts);
     sendParts(detail.parts);
   }
 
-  #describe(link: PeerLink, piece: number): void {
-    const asked = this.#waiting.get(link) ?? [];
-    if (asked.length >= WAITING_MAX) return link.fail(new MtError('PROTOCOL', 'describe: too many questions at once'));
-    asked.push(piece);
-    this.#waiting.set(link, asked);
+  #describe(connection: PeerConnection, piece: number): void {
+    const requested = this.#waiting.get(connection) ?? [];
+    if (requested.length >= DELTA_REQUESTS_MAX) return connection.fail(new MtError('PROTOCOL', 'describe: too many questions at once'));
+    requested.push(piece);
+    this.#waiting.set(connection, requested);
     if (!this.#isWorking) void this.#work();
   }
 
-  #requireWithin(piece: number, parts: Parts): void {
+  #requireWithin(piece: number, parts: PieceRanges): void {
     let end = 0;
     for (const [offset, size] of parts) {
       if (offset < end) throw new MtError('PROTOCOL', 'parts: they overlap');
       end = offset + size;
     }
     if (end - parts[0]![0] > DELTA_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: they span too many bytes');
-    if (end > this.#file.place(piece).size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
+    if (end > this.#file.locate(piece).size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
   }
 
   /** Handles one piece at a time, round-robin over peers. */
@@ -57,13 +57,13 @@ export class DeltaServer {
     this.#isWorking = true;
     const memory = Buffer.allocUnsafe(Math.min(this.#file.content.manifest.pieceSize, DELTA_PIECE_SIZE_MAX));
     while (this.#waiting.size > 0) {
-      const [link, asked] = this.#waiting.entries().next().value!;
-      this.#waiting.delete(link);
-      const piece = asked.shift()!;
-      if (asked.length > 0) this.#waiting.set(link, asked);
-      const bytes = link.isOpen ? await this.#signaturesOf(piece, memory) : null;
+      const [connection, requested] = this.#waiting.entries().next().value!;
+      this.#waiting.delete(connection);
+      const piece = requested.shift()!;
+      if (requested.length > 0) this.#waiting.set(connection, requested);
+      const bytes = connection.isOpen ? await this.#signaturesOf(piece, memory) : null;
       // Empty signatures make the peer request the whole piece.
-      if (link.isOpen) link.tell({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
+      if (connection.isOpen) connection.sendExtension({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
     }
     this.#isWorking = false;
   }
@@ -71,7 +71,7 @@ export class DeltaServer {
   async #signaturesOf(piece: number, memory: Buffer): Promise<Uint8Array | null> {
     const known = this.#signatures.get(piece);
     if (known) return known;
-    const { position, size } = this.#file.place(piece);
+    const { position, size } = this.#file.locate(piece);
     if (size > DELTA_PIECE_SIZE_MAX) return null;
     const into = memory.subarray(0, size);
     if (!(await this.#file.tryRead(into, position))) return null;

@@ -1,15 +1,15 @@
 // A peer in a swarm, with at most one connection in each direction.
 import type { NeighbourId } from '../../../pieces/types.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
 
 export interface SwarmNeighbour {
   readonly id: NeighbourId;
   readonly fingerprint: string;
   readonly userId: string;
-  download: PeerLink | null;
-  upload: PeerLink | null;
+  download: PeerConnection | null;
+  upload: PeerConnection | null;
   aliveReportedAtMs: number;
   /** When it last sent content. */
   contentAtMs: number;
 }
-export const UNLINKED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };
+export const DISCONNECTED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };

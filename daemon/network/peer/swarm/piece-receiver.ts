@@ -7,12 +7,12 @@ import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../../code
 import type { BlockClaim, TransferEvent } from '../../../pieces/types.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { PieceAnswer } from '../../../storage/disk/piece-jobs.ts';
+import type { PieceJobResult } from '../../../storage/disk/piece-jobs.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { LinkReader } from '../connection/link-reader.ts';
-import type { PeerLink } from '../connection/peer-link.ts';
+import type { SocketReader } from '../connection/link-reader.ts';
+import type { PeerConnection } from '../connection/peer-link.ts';
 
 /**
  * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which
@@ -22,7 +22,7 @@ const BACKLOG_BYTES_MAX = 3 * RUN_PIECES_MAX * RUN_PIECE_SIZE_MAX;
 
 /** The block that a socket is receiving. Its frames arrive consecutively. */
 interface Incoming {
-  readonly link: PeerLink;
+  readonly connection: PeerConnection;
   readonly piece: number;
   readonly block: number;
   /** The size of the whole block, or of a piece in one frame. */
@@ -40,10 +40,10 @@ export interface PieceReceiverOptions {
   readonly disk: PieceDisk;
   readonly pool: SlotPool;
   readonly hash: Pick<WholeHash, 'onVerified'>;
-  readonly wants: (link: PeerLink, claim: BlockClaim) => boolean;
+  readonly wants: (connection: PeerConnection, claim: BlockClaim) => boolean;
   readonly report: (event: TransferEvent) => void;
   /** Called when a complete block has arrived. `kept`: it was stored. */
-  readonly onBlock: (link: PeerLink, claim: BlockClaim, kept: boolean) => void;
+  readonly onBlock: (connection: PeerConnection, claim: BlockClaim, kept: boolean) => void;
   /** Called when a piece could not be written, for example because the disk is full. */
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
@@ -55,8 +55,8 @@ export class PieceReceiver {
   readonly #isAssembled: boolean;
   /** The buffers of incomplete pieces, if pieces fit a slot. */
   readonly #slots = new Map<number, Slot>();
-  readonly #incoming = new Map<LinkReader, Incoming>();
-  readonly #wakes = new Map<LinkReader, () => void>();
+  readonly #incoming = new Map<SocketReader, Incoming>();
+  readonly #wakes = new Map<SocketReader, () => void>();
   /** Slots that a socket may still write to once, with the number of such sockets. */
   readonly #pins = new Map<Slot, number>();
   readonly #givenLater = new Set<Slot>();
@@ -70,55 +70,55 @@ export class PieceReceiver {
    * Returns the destination of this frame's content.
    * @throws MtError PROTOCOL if it does not continue the current block.
    */
-  onFrame(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
-    const incoming = this.#begin(link, header, linkReader);
+  onFrame(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Buffer | null | 'wait' {
+    const incoming = this.#begin(connection, header, socketReader);
     if (!incoming.wanted) return null;
     const slot = this.#slotFor(incoming);
     if (!slot) {
-      this.#waitForMemory(link, header, linkReader);
+      this.#waitForMemory(connection, header, socketReader);
       return 'wait';
     }
     const at = this.#isAssembled ? header.offset : header.offset - incoming.block * BLOCK_SIZE;
     return slot.bytes.subarray(at, at + header.size);
   }
 
-  onFrameEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
-    const incoming = this.#incoming.get(linkReader);
+  onFrameEnd(connection: PeerConnection, header: BlockHeader, kept: boolean, socketReader: SocketReader): void {
+    const incoming = this.#incoming.get(socketReader);
     if (!incoming) return;
     incoming.next += header.size;
     if (!kept) incoming.wanted = false;
     if (incoming.next < incoming.block * BLOCK_SIZE + incoming.size) return;
-    this.#incoming.delete(linkReader);
+    this.#incoming.delete(socketReader);
     if (incoming.size > BLOCK_SIZE) return this.#onPiece(incoming);
     const { piece, block, size, wanted } = incoming;
     if (incoming.slot) this.#writeBlock(incoming);
-    if (wanted) this.suppliers.set(piece, link.userId);
-    this.#options.onBlock(link, { piece, offset: block * BLOCK_SIZE, size }, wanted);
+    if (wanted) this.suppliers.set(piece, connection.userId);
+    this.#options.onBlock(connection, { piece, offset: block * BLOCK_SIZE, size }, wanted);
   }
 
   /** Handles a piece that came in one frame. It replaces the piece's earlier blocks. */
-  #onPiece({ link, piece, size, wanted, slot }: Incoming): void {
+  #onPiece({ connection, piece, size, wanted, slot }: Incoming): void {
     const claim = { piece, offset: 0, size };
-    const isKept = wanted && this.#options.wants(link, claim);
+    const isKept = wanted && this.#options.wants(connection, claim);
     let unused = slot;
     if (isKept) {
       this.#redirect(piece);
       unused = this.#slots.get(piece) ?? null;
       this.#slots.set(piece, slot!);
-      this.suppliers.set(piece, link.userId);
+      this.suppliers.set(piece, connection.userId);
     }
-    this.#options.onBlock(link, claim, isKept);
+    this.#options.onBlock(connection, claim, isKept);
     this.#give(unused);
   }
 
   /** Reports whether content of this connection waits for memory. */
-  isWaiting(link: PeerLink): boolean {
-    return [...this.#wakes.keys()].some((linkReader) => linkReader.link === link);
+  isWaiting(connection: PeerConnection): boolean {
+    return [...this.#wakes.keys()].some((socketReader) => socketReader.connection === connection);
   }
 
   /** Hashes, writes and marks consecutive pieces whose blocks have all arrived, and reports them together. */
   verify(first: number, count: number): void {
-    const answers: PieceAnswer[] = [];
+    const answers: PieceJobResult[] = [];
     const slots: (Slot | null)[] = [];
     const { file, disk } = this.#options;
     const target = { ...file.target, io: file.io };
@@ -130,18 +130,18 @@ export class PieceReceiver {
       const slot = this.#unpinned(this.#slots.get(piece) ?? null);
       this.#slots.delete(piece);
       slots.push(slot);
-      const onAnswer = (answer: PieceAnswer): void => {
+      const onResult = (answer: PieceJobResult): void => {
         answers[i] = answer;
         if (--left > 0) return;
         file.release();
-        this.#onAnswers(first, answers, slots);
+        this.#onResults(first, answers, slots);
       };
-      if (slot) disk.verify(target, file.place(piece), file.sha256(piece), slot, onAnswer);
-      else disk.check(target, file.place(piece), file.sha256(piece), onAnswer);
+      if (slot) disk.verify(target, file.locate(piece), file.sha256(piece), slot, onResult);
+      else disk.check(target, file.locate(piece), file.sha256(piece), onResult);
     }
   }
 
-  #onAnswers(first: number, answers: readonly PieceAnswer[], slots: readonly (Slot | null)[]): void {
+  #onResults(first: number, answers: readonly PieceJobResult[], slots: readonly (Slot | null)[]): void {
     const { file, hash, report, onDiskError } = this.#options;
     const isAllRight = answers.every(({ ok }) => ok);
     for (const [i, { ok, error }] of answers.entries()) {
@@ -165,14 +165,14 @@ export class PieceReceiver {
     this.#give(slot);
   }
 
-  linkDown(link: PeerLink): void {
-    for (const [linkReader, incoming] of this.#incoming) {
-      if (incoming.link !== link) continue;
-      this.#incoming.delete(linkReader);
+  onPeerDisconnected(connection: PeerConnection): void {
+    for (const [socketReader, incoming] of this.#incoming) {
+      if (incoming.connection !== connection) continue;
+      this.#incoming.delete(socketReader);
       if (incoming.slot) this.#give(incoming.slot);
-      const wake = this.#wakes.get(linkReader);
+      const wake = this.#wakes.get(socketReader);
       if (wake) this.#options.pool.forget(wake);
-      this.#wakes.delete(linkReader);
+      this.#wakes.delete(socketReader);
     }
   }
 
@@ -181,9 +181,9 @@ export class PieceReceiver {
     for (const piece of [...this.#slots.keys()]) this.discard(piece);
   }
 
-  #begin(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Incoming {
+  #begin(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Incoming {
     const { piece, offset } = header;
-    const current = this.#incoming.get(linkReader);
+    const current = this.#incoming.get(socketReader);
     if (current) {
       const end = current.block * BLOCK_SIZE + current.size;
       if (current.piece !== piece || current.next !== offset || offset + header.size > end) {
@@ -196,15 +196,15 @@ export class PieceReceiver {
     }
     const { pieceCount } = this.#options.file.content.manifest;
     if (piece >= pieceCount) throw new MtError('PROTOCOL', `block: piece ${piece} of ${pieceCount}`);
-    const pieceSize = this.#options.file.place(piece).size;
+    const pieceSize = this.#options.file.locate(piece).size;
     const isPiece = this.#isAssembled && offset === 0 && header.size === pieceSize;
     const size = isPiece ? pieceSize : Math.min(BLOCK_SIZE, pieceSize - offset);
     if (offset % BLOCK_SIZE !== 0 || header.size > size) {
       throw new MtError('PROTOCOL', `block: ${header.size} bytes at ${offset} are not the beginning of a block`);
     }
-    const wanted = this.#options.wants(link, { piece, offset, size });
-    const incoming = { link, piece, block: offset / BLOCK_SIZE, size, next: offset, wanted, slot: null };
-    this.#incoming.set(linkReader, incoming);
+    const wanted = this.#options.wants(connection, { piece, offset, size });
+    const incoming = { connection, piece, block: offset / BLOCK_SIZE, size, next: offset, wanted, slot: null };
+    this.#incoming.set(socketReader, incoming);
     return incoming;
   }
 
@@ -215,31 +215,31 @@ export class PieceReceiver {
     if (known) return known;
     // The disk is behind. Its next completed job frees memory and wakes the waiters.
     if (disk.backlogBytes >= BACKLOG_BYTES_MAX) return null;
-    const slot = pool.take(isShared ? file.place(incoming.piece).size : incoming.size);
+    const slot = pool.take(isShared ? file.locate(incoming.piece).size : incoming.size);
     if (slot && isShared) this.#slots.set(incoming.piece, slot);
     else incoming.slot = slot;
     return slot;
   }
 
   /** Pauses the socket until a slot is free. The block may be unwanted by then. */
-  #waitForMemory(link: PeerLink, header: BlockHeader, linkReader: LinkReader): void {
+  #waitForMemory(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): void {
     const wake = (): void => {
-      if (this.#wakes.get(linkReader) !== wake) return;
-      this.#wakes.delete(linkReader);
+      if (this.#wakes.get(socketReader) !== wake) return;
+      this.#wakes.delete(socketReader);
       this.#options.pool.forget(wake);
-      const incoming = this.#incoming.get(linkReader);
-      if (!incoming || !link.isOpen) return;
-      const place = this.onFrame(link, header, linkReader);
-      if (place !== 'wait') linkReader.place(place);
+      const incoming = this.#incoming.get(socketReader);
+      if (!incoming || !connection.isOpen) return;
+      const place = this.onFrame(connection, header, socketReader);
+      if (place !== 'wait') socketReader.place(place);
     };
-    this.#wakes.set(linkReader, wake);
+    this.#wakes.set(socketReader, wake);
     this.#options.pool.whenFree(wake);
   }
 
   #writeBlock({ piece, block, size, wanted, slot }: Incoming): void {
     const { file, disk } = this.#options;
     if (!wanted) return this.#give(slot);
-    const position = file.place(piece).position + block * BLOCK_SIZE;
+    const position = file.locate(piece).position + block * BLOCK_SIZE;
     file.hold();
     disk.write(file.target, { position, size }, slot!, (answer) => {
       file.release();
@@ -251,17 +251,17 @@ export class PieceReceiver {
 
   /** Discards frames of this piece that are still arriving, since its slot may be reused. */
   #redirect(piece: number): void {
-    for (const [linkReader, incoming] of this.#incoming) {
+    for (const [socketReader, incoming] of this.#incoming) {
       if (incoming.piece !== piece) continue;
       incoming.wanted = false;
       const slot = incoming.slot ?? this.#slots.get(piece) ?? null;
       if (slot) {
         this.#pins.set(slot, (this.#pins.get(slot) ?? 0) + 1);
-        linkReader.drop(() => this.#unpin(slot));
+        socketReader.drop(() => this.#unpin(slot));
       }
       this.#give(incoming.slot);
       incoming.slot = null;
-      const wake = this.#wakes.get(linkReader);
+      const wake = this.#wakes.get(socketReader);
       if (wake) setImmediate(wake);
     }
   }
@@ -272,7 +272,7 @@ export class PieceReceiver {
     const copy = this.#options.pool.take(slot.size);
     if (!copy) {
       // Rare (an endgame with all memory in use): closing the late sources' connections releases their buffers.
-      for (const { link } of [...this.#incoming.values()]) link.close();
+      for (const { connection } of [...this.#incoming.values()]) connection.close();
       return slot;
     }
     slot.bytes.copy(copy.bytes);
@@ -287,12 +287,12 @@ export class PieceReceiver {
       return;
     }
     this.#pins.delete(slot);
-    if (this.#givenLater.delete(slot)) this.#options.pool.give(slot);
+    if (this.#givenLater.delete(slot)) this.#options.pool.release(slot);
   }
 
   #give(slot: Slot | null): void {
     if (!slot) return;
     if (this.#pins.has(slot)) this.#givenLater.add(slot);
-    else this.#options.pool.give(slot);
+    else this.#options.pool.release(slot);
   }
 }

@@ -1,6 +1,6 @@
 // The resources that all swarms of a daemon share: buffers, disk threads and rate limiters.
 
-import { UserFiles } from '../../../pieces/user-shares.ts';
+import { UserFileCounts } from '../../../pieces/user-shares.ts';
 import { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import { SlotPool } from '../../../storage/disk/slots.ts';
 import { BackgroundLimiter } from '../../flow/background-limiter.ts';
@@ -17,10 +17,10 @@ export interface SwarmResources {
   readonly upLimiter: Limiter;
   readonly downLimiter: Limiter;
   /** For background downloads. */
-  readonly keepLimiter: BackgroundLimiter;
+  readonly backgroundLimiter: BackgroundLimiter;
   readonly upMeter: RateMeter;
   readonly downMeter: RateMeter;
-  readonly userFiles: UserFiles;
+  readonly userFiles: UserFileCounts;
 }
 
 /**
@@ -38,16 +38,16 @@ export function makeResources(limits: { up: number; down: number }, onCrash: (er
     pieceBuffers: new BufferPool(PIECE_BUFFERS),
     upLimiter: new Limiter(limits.up),
     downLimiter,
-    keepLimiter: new BackgroundLimiter(downLimiter),
+    backgroundLimiter: new BackgroundLimiter(downLimiter),
     upMeter: new RateMeter(),
     downMeter: new RateMeter(),
-    userFiles: new UserFiles(),
+    userFiles: new UserFileCounts(),
   };
 }
 
-export async function closeResources({ upLimiter, downLimiter, keepLimiter, disk }: SwarmResources): Promise<void> {
+export async function closeResources({ upLimiter, downLimiter, backgroundLimiter, disk }: SwarmResources): Promise<void> {
   upLimiter.close();
   downLimiter.close();
-  keepLimiter.close();
+  backgroundLimiter.close();
   await disk.close();
 }

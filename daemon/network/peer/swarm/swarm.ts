@@ -4,19 +4,19 @@ import { LRUCache } from 'lru-cache';
 import type { MtError } from '../../../../codec/errors.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import { Transfer } from '../../../pieces/transfer.ts';
-import type { BanReason, LinkRole, NeighbourId, TransferAction, TransferEvent } from '../../../pieces/types.ts';
+import type { BanReason, ConnectionRole, NeighbourId, TransferAction, TransferEvent } from '../../../pieces/types.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 import { DownloadBudget } from '../connection/download-budget.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { Detail } from '../connection/link-messages.ts';
-import type { LinkReader } from '../connection/link-reader.ts';
-import type { LinkOwner, PeerLink } from '../connection/peer-link.ts';
+import type { ExtensionMessage } from '../connection/link-messages.ts';
+import type { SocketReader } from '../connection/link-reader.ts';
+import type { ConnectionOwner, PeerConnection } from '../connection/peer-link.ts';
 import { DeltaServer } from './delta-server.ts';
 import { LoopMeter } from './loop-meter.ts';
-import { type SwarmNeighbour, UNLINKED } from './neighbour.ts';
+import { type SwarmNeighbour, DISCONNECTED } from './neighbour.ts';
 import { PieceReceiver } from './piece-receiver.ts';
 import type { SwarmResources } from './resources.ts';
 import { UploadRunner } from './upload-runner.ts';
@@ -38,8 +38,8 @@ export interface SwarmEvents {
   onBanned(peer: { fingerprint: string; userId: string }, reason: BanReason): void;
   onDiskError?(error: { code: string; message: string }): void;
   /** Called when a download connection fails, or the peer closes it. */
-  onSourceLost?(link: PeerLink, error: MtError): void;
-  onTicket?(link: PeerLink, ticket: Uint8Array): void;
+  onSourceLost?(connection: PeerConnection, error: MtError): void;
+  onTicket?(connection: PeerConnection, ticket: Uint8Array): void;
 }
 
 export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keepLimiter'> {
@@ -52,7 +52,7 @@ export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keep
   readonly events: SwarmEvents;
 }
 
-export class Swarm implements LinkOwner {
+export class Swarm implements ConnectionOwner {
   readonly file: PieceFile;
   readonly meter = new RateMeter();
   readonly #options: SwarmOptions;
@@ -110,18 +110,18 @@ export class Swarm implements LinkOwner {
         disk: options.disk,
         pool: options.pool,
         hash: options.hash,
-        wants: (link, claim) => {
-          const neighbour = this.#byKey.get(link.neighbourKey);
-          const mayBeAhead = link.connectionCount > 1;
-          const isWanted = neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
+        wants: (connection, claim) => {
+          const neighbour = this.#byKey.get(connection.neighbourKey);
+          const mayBeAhead = connection.socketCount > 1;
+          const isWanted = neighbour?.download === connection && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
           // Perform these at once, since a later `discard` of the piece's old blocks would take these bytes with it.
           for (const action of this.#transfer.takeActions()) this.#perform(action);
           return isWanted;
         },
         report,
-        onBlock: (link, claim, kept) => {
-          const neighbour = this.#byKey.get(link.neighbourKey);
-          if (neighbour?.download === link) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
+        onBlock: (connection, claim, kept) => {
+          const neighbour = this.#byKey.get(connection.neighbourKey);
+          if (neighbour?.download === connection) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
         },
         onDiskError: (error) => options.events.onDiskError?.(error),
       });
@@ -137,8 +137,8 @@ export class Swarm implements LinkOwner {
     return this.#transfer.bitfieldBytes();
   }
 
-  get linkCount(): number {
-    return [...this.links('download'), ...this.links('upload')].length;
+  get connectionCount(): number {
+    return [...this.connections('download'), ...this.connections('upload')].length;
   }
 
   /** Returns the number of peers that sent content in the last `withinMs`. */
@@ -147,10 +147,10 @@ export class Swarm implements LinkOwner {
     return [...this.#neighbours.values()].filter(({ contentAtMs }) => contentAtMs >= sinceMs).length;
   }
 
-  *links(role: LinkRole): Generator<PeerLink> {
+  *connections(role: ConnectionRole): Generator<PeerConnection> {
     for (const neighbour of this.#neighbours.values()) {
-      const link = neighbour[role];
-      if (link) yield link;
+      const connection = neighbour[role];
+      if (connection) yield connection;
     }
   }
 
@@ -159,32 +159,32 @@ export class Swarm implements LinkOwner {
   }
 
   /** Adopts a connection. Must be called synchronously after its handshake. @param have the peer's bitfield. */
-  addLink(link: PeerLink, have?: Uint8Array): void {
-    link.owner = this;
-    if (this.#isClosed || this.#banned.has(link.fingerprint)) return link.close();
-    let neighbour = this.#byKey.get(link.neighbourKey);
+  addConnection(connection: PeerConnection, have?: Uint8Array): void {
+    connection.owner = this;
+    if (this.#isClosed || this.#banned.has(connection.fingerprint)) return connection.close();
+    let neighbour = this.#byKey.get(connection.neighbourKey);
     // A second connection in the same direction means that the peer lost the first one before we noticed.
-    neighbour?.[link.role]?.close();
-    neighbour = this.#byKey.get(link.neighbourKey);
+    neighbour?.[connection.role]?.close();
+    neighbour = this.#byKey.get(connection.neighbourKey);
     if (!neighbour) {
-      const { fingerprint, userId } = link;
+      const { fingerprint, userId } = connection;
       const id = this.#nextNeighbour++;
-      neighbour = { id, fingerprint, userId, ...UNLINKED };
+      neighbour = { id, fingerprint, userId, ...DISCONNECTED };
       this.#neighbours.set(id, neighbour);
-      this.#byKey.set(link.neighbourKey, neighbour);
+      this.#byKey.set(connection.neighbourKey, neighbour);
     }
-    neighbour[link.role] = link;
-    if (link.role === 'upload') this.#uploads.linkUp(neighbour.id, link);
+    neighbour[connection.role] = connection;
+    if (connection.role === 'upload') this.#uploads.onPeerConnected(neighbour.id, connection);
     const { id, userId } = neighbour;
     this.step({
       type: 'link-up',
       neighbour: id,
-      role: link.role,
+      role: connection.role,
       userId,
-      rttMs: link.rttMs,
-      takesRuns: link.takesRuns,
+      rttMs: connection.rttMs,
+      takesRuns: connection.takesRuns,
     });
-    if (have) this.onMessage(link, { type: 'bitfield', bytes: have });
+    if (have) this.onMessage(connection, { type: 'bitfield', bytes: have });
   }
 
   /** Feeds an event to the policy and performs its actions. Re-entrant calls are queued. */
@@ -203,84 +203,84 @@ export class Swarm implements LinkOwner {
     this.#schedule();
   }
 
-  onMessage(link: PeerLink, message: PieceMessage): void {
-    const neighbour = this.#of(link);
-    if (neighbour) this.step({ type: 'message', neighbour: neighbour.id, role: link.role, message });
+  onMessage(connection: PeerConnection, message: PieceMessage): void {
+    const neighbour = this.#of(connection);
+    if (neighbour) this.step({ type: 'message', neighbour: neighbour.id, role: connection.role, message });
   }
 
-  onDetail(link: PeerLink, detail: Detail): void {
-    const neighbour = this.#of(link);
+  onExtension(connection: PeerConnection, detail: ExtensionMessage): void {
+    const neighbour = this.#of(connection);
     if (!neighbour || !this.#transfer.has(detail.piece)) return;
-    this.#deltaServer.onDetail(link, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
+    this.#deltaServer.onExtension(connection, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
   }
 
-  onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
-    return this.pieceReceiver && this.#of(link) ? this.pieceReceiver.onFrame(link, header, linkReader) : null;
+  onBlock(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Buffer | null | 'wait' {
+    return this.pieceReceiver && this.#of(connection) ? this.pieceReceiver.onFrame(connection, header, socketReader) : null;
   }
 
-  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
-    if (this.#of(link)) this.pieceReceiver?.onFrameEnd(link, header, kept, linkReader);
+  onBlockEnd(connection: PeerConnection, header: BlockHeader, kept: boolean, socketReader: SocketReader): void {
+    if (this.#of(connection)) this.pieceReceiver?.onFrameEnd(connection, header, kept, socketReader);
   }
 
   get isContentLimited(): boolean {
     return this.#options.downLimiter.rate > 0;
   }
 
-  onContent(link: PeerLink, bytes: number): void {
-    const neighbour = this.#of(link);
+  onContent(connection: PeerConnection, bytes: number): void {
+    const neighbour = this.#of(connection);
     if (!neighbour) return;
     const nowMs = performance.now();
     neighbour.contentAtMs = nowMs;
     this.meter.add(bytes, nowMs);
     this.#options.downMeter.add(bytes, nowMs);
-    this.#budget.pay(link, bytes);
+    this.#budget.charge(connection, bytes);
     if (nowMs - neighbour.aliveReportedAtMs < ALIVE_REPORT_MS) return;
     neighbour.aliveReportedAtMs = nowMs;
     this.step({ type: 'alive', neighbour: neighbour.id });
   }
 
-  isSlow(link: PeerLink): boolean {
-    const neighbour = this.#of(link);
-    return neighbour !== null && this.#transfer.isSlow(neighbour.id, link.role);
+  isSlow(connection: PeerConnection): boolean {
+    const neighbour = this.#of(connection);
+    return neighbour !== null && this.#transfer.isSlow(neighbour.id, connection.role);
   }
 
-  onTicket(link: PeerLink, ticket: Uint8Array): void {
-    this.#options.events.onTicket?.(link, ticket);
+  onTicket(connection: PeerConnection, ticket: Uint8Array): void {
+    this.#options.events.onTicket?.(connection, ticket);
   }
 
-  onRtt(link: PeerLink, rttMs: number): void {
-    const neighbour = this.#of(link);
+  onRtt(connection: PeerConnection, rttMs: number): void {
+    const neighbour = this.#of(connection);
     if (neighbour) this.step({ type: 'rtt', neighbour: neighbour.id, rttMs });
   }
 
-  onClose(link: PeerLink, error: MtError): void {
-    const neighbour = this.#of(link);
+  onClose(connection: PeerConnection, error: MtError): void {
+    const neighbour = this.#of(connection);
     if (!neighbour) return;
-    neighbour[link.role] = null;
-    if (link.role === 'upload') this.#uploads.linkDown(neighbour.id);
-    else this.pieceReceiver?.linkDown(link);
-    this.step({ type: 'link-down', neighbour: neighbour.id, role: link.role });
+    neighbour[connection.role] = null;
+    if (connection.role === 'upload') this.#uploads.onPeerDisconnected(neighbour.id);
+    else this.pieceReceiver?.onPeerDisconnected(connection);
+    this.step({ type: 'link-down', neighbour: neighbour.id, role: connection.role });
     if (!neighbour.download && !neighbour.upload) {
       this.#neighbours.delete(neighbour.id);
-      this.#byKey.delete(link.neighbourKey);
+      this.#byKey.delete(connection.neighbourKey);
       this.#departed.set(neighbour.id, neighbour);
     }
-    if (link.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost?.(link, error);
+    if (connection.role === 'download' && !this.#isClosed) this.#options.events.onSourceLost?.(connection, error);
   }
 
   /** Closes every connection. The file stays open for its owner. */
   close(error?: MtError): void {
     if (this.#isClosed) return;
-    for (const role of ['download', 'upload'] as const) for (const link of [...this.links(role)]) link.close(error);
+    for (const role of ['download', 'upload'] as const) for (const connection of [...this.connections(role)]) connection.close(error);
     this.#isClosed = true;
     if (this.#timer) clearTimeout(this.#timer);
     this.#uploads.close();
     this.pieceReceiver?.close();
   }
 
-  #of(link: PeerLink): SwarmNeighbour | null {
-    const neighbour = this.#byKey.get(link.neighbourKey);
-    return neighbour?.[link.role] === link ? neighbour : null;
+  #of(connection: PeerConnection): SwarmNeighbour | null {
+    const neighbour = this.#byKey.get(connection.neighbourKey);
+    return neighbour?.[connection.role] === connection ? neighbour : null;
   }
 
   #perform(action: TransferAction): void {
@@ -309,8 +309,8 @@ export class Swarm implements LinkOwner {
     const { fingerprint, userId } = culprit;
     this.#banned.add(fingerprint);
     // The peer may have reconnected already, under another neighbour id.
-    for (const link of [...this.links('download'), ...this.links('upload')])
-      if (link.fingerprint === fingerprint) link.close();
+    for (const connection of [...this.connections('download'), ...this.connections('upload')])
+      if (connection.fingerprint === fingerprint) connection.close();
     this.#options.events.onBanned({ fingerprint, userId }, reason);
   }
 
@@ -328,7 +328,7 @@ export class Swarm implements LinkOwner {
   }
 
   /** Reports the sources that this side has paused (rate limit, no memory), so that they do not count as silent. */
-  #excuseHeldLinks(): void {
+  #reportPausedSources(): void {
     const nowMs = performance.now();
     if (nowMs - this.#heldReportedAtMs < HELD_REPORT_MS) return;
     this.#heldReportedAtMs = nowMs;
@@ -346,7 +346,7 @@ export class Swarm implements LinkOwner {
     this.#timer = setTimeout(
       () => {
         this.#timer = null;
-        this.#excuseHeldLinks();
+        this.#reportPausedSources();
         this.#reportUtilisation();
         this.step({ type: 'tick' });
       },

@@ -8,9 +8,9 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { BufferPool } from '../../flow/buffer-pool.ts';
 import type { Limiter } from '../../flow/limiter.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { Parts } from '../connection/link-messages.ts';
-import { type PeerLink, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
-import { WAITING_MAX } from './delta-server.ts';
+import type { PieceRanges } from '../connection/link-messages.ts';
+import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
+import { DELTA_REQUESTS_MAX } from './delta-server.ts';
 
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */
 const BLOCKED_MS = 20;
@@ -33,7 +33,7 @@ interface Job {
 /** The jobs for one receiver, which run in order. */
 interface Lane {
   readonly neighbour: NeighbourId;
-  readonly link: PeerLink;
+  readonly connection: PeerConnection;
   readonly jobs: Job[];
   /** The loop runs, or waits for tokens, a buffer or a read. */
   isBusy: boolean;
@@ -67,10 +67,10 @@ export class UploadRunner {
     this.#options = options;
   }
 
-  linkUp(neighbour: NeighbourId, link: PeerLink): void {
+  onPeerConnected(neighbour: NeighbourId, connection: PeerConnection): void {
     const lane: Lane = {
       neighbour,
-      link,
+      connection,
       jobs: [],
       isBusy: false,
       granted: 0,
@@ -79,11 +79,11 @@ export class UploadRunner {
       isBlocked: false,
     };
     this.#lanes.set(neighbour, lane);
-    link.onJoined = () => this.#pump(lane);
-    if (this.#lanes.size > 1) for (const other of this.#lanes.values()) other.link.narrow();
+    connection.onJoined = () => this.#pump(lane);
+    if (this.#lanes.size > 1) for (const other of this.#lanes.values()) other.connection.useSingleStream();
   }
 
-  linkDown(neighbour: NeighbourId): void {
+  onPeerDisconnected(neighbour: NeighbourId): void {
     const lane = this.#lanes.get(neighbour);
     if (!lane) return;
     this.#lanes.delete(neighbour);
@@ -96,17 +96,17 @@ export class UploadRunner {
     const lane = this.#lanes.get(order.neighbour);
     if (!lane) return;
     const pieces = Array.from({ length: order.count ?? 1 }, (_, i) => order.piece + i);
-    const ranges = pieces.flatMap((piece) => rangesOf(order, piece, this.#options.file.place(piece).size));
+    const ranges = pieces.flatMap((piece) => rangesOf(order, piece, this.#options.file.locate(piece).size));
     lane.jobs.push({ order, pieces: new Set(pieces), ranges });
     this.#pump(lane);
   }
 
   /** Sends byte ranges of a piece, bypassing the policy. */
-  startParts(neighbour: NeighbourId, piece: number, parts: Parts): void {
+  startParts(neighbour: NeighbourId, piece: number, parts: PieceRanges): void {
     const lane = this.#lanes.get(neighbour);
     if (!lane) return;
-    if (lane.jobs.filter(({ order }) => !order).length >= WAITING_MAX) {
-      return lane.link.fail(new MtError('PROTOCOL', 'parts: too many questions at once'));
+    if (lane.jobs.filter(({ order }) => !order).length >= DELTA_REQUESTS_MAX) {
+      return lane.connection.fail(new MtError('PROTOCOL', 'parts: too many questions at once'));
     }
     const ranges = parts.map(([offset, size]) => ({ piece, offset, end: offset + size }));
     lane.jobs.push({ order: null, pieces: new Set(), ranges });
@@ -125,7 +125,7 @@ export class UploadRunner {
   }
 
   close(): void {
-    for (const neighbour of [...this.#lanes.keys()]) this.linkDown(neighbour);
+    for (const neighbour of [...this.#lanes.keys()]) this.onPeerDisconnected(neighbour);
   }
 
   #pump(lane: Lane): void {
@@ -133,7 +133,7 @@ export class UploadRunner {
     lane.isBusy = true;
     for (let job = lane.jobs[0]; job; job = lane.jobs[0]) {
       if (job.ranges.length === 0) this.#finish(lane);
-      else if (lane.link.unsentBlocks >= UNSENT_BLOCKS_MAX) break;
+      else if (lane.connection.unsentBlocks >= UNSENT_BLOCKS_MAX) break;
       else if (!this.#sendNext(lane, job)) return;
     }
     lane.isBusy = false;
@@ -153,7 +153,7 @@ export class UploadRunner {
     if (!frame) return false;
     const { file } = this.#options;
     const { buffer, piece, offset, size } = frame;
-    const reading = file.readQuickly(buffer, BLOCK_FRAME_HEADER_SIZE, size, file.place(piece).position + offset);
+    const reading = file.readQuickly(buffer, BLOCK_FRAME_HEADER_SIZE, size, file.locate(piece).position + offset);
     if (!reading) this.#write(lane, job, frame);
     void reading
       ?.then(
@@ -167,12 +167,12 @@ export class UploadRunner {
   /** Takes the job's next bytes, with tokens and a buffer for them. @returns null if it has to wait, as `#sendNext`. */
   #cutFrame(lane: Lane, job: Job): Frame | null {
     const { limiter, buffers, pieceBuffers } = this.#options;
-    const { userId } = lane.link;
+    const { userId } = lane.connection;
     const range = job.ranges[0]!;
     const { piece, offset } = range;
     // The limit may have changed since tokens were granted.
     const sizeMax = limiter.releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
-    const takesPiece = job.order ? job.order.count !== undefined : lane.link.takesWholeRanges;
+    const takesPiece = job.order ? job.order.count !== undefined : lane.connection.takesWholeRanges;
     const isPiece = takesPiece && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
     const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
     if (!this.#isGranted(lane, isPiece ? range.end : blockSize)) return null;
@@ -193,7 +193,7 @@ export class UploadRunner {
   #isGranted(lane: Lane, size: number): boolean {
     if (lane.granted > 0) return true;
     lane.granted = size;
-    return this.#options.limiter.take(size, lane.link.userId, () => this.#resume(lane));
+    return this.#options.limiter.take(size, lane.connection.userId, () => this.#resume(lane));
   }
 
   #refund(lane: Lane): void {
@@ -202,18 +202,18 @@ export class UploadRunner {
   }
 
   #write(lane: Lane, job: Job, frame: Frame): void {
-    const { link } = lane;
+    const { connection } = lane;
     const { buffer, pool, piece, offset, size } = frame;
-    if (!link.isOpen) return pool.give(buffer, link.userId);
+    if (!connection.isOpen) return pool.release(buffer, connection.userId);
     writeBlockFrameHeader(buffer, frame);
     this.#options.onContent(size);
     const onTaken = (): void => {
-      pool.give(buffer, link.userId);
+      pool.release(buffer, connection.userId);
       this.#unblock(lane);
       this.#pump(lane);
     };
     const bytes = buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + size);
-    link.sendContent(bytes, onTaken, job.pieces.has(piece) ? piece : null, offset % BLOCK_SIZE > 0);
+    connection.sendContent(bytes, onTaken, job.pieces.has(piece) ? piece : null, offset % BLOCK_SIZE > 0);
   }
 
   #finish(lane: Lane): void {
@@ -227,8 +227,8 @@ export class UploadRunner {
     });
   }
 
-  #fail({ link, neighbour }: Lane, job: Job, { buffer, pool, piece }: Frame): void {
-    pool.give(buffer, link.userId);
+  #fail({ connection, neighbour }: Lane, job: Job, { buffer, pool, piece }: Frame): void {
+    pool.release(buffer, connection.userId);
     job.ranges = job.ranges.filter((range) => range.piece !== piece);
     if (job.pieces.delete(piece)) this.#options.report({ type: 'upload-failed', neighbour, piece });
   }

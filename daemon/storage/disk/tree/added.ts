@@ -7,7 +7,7 @@ import { SYSTEM_FILES } from './system-files.ts';
 import type { TreeIndex } from './tree-index.ts';
 
 /** Returns the first entry below `root` that is not in the index; null if there is none. */
-export async function findAdded(root: string, { document }: TreeIndex): Promise<string | null> {
+export async function findAddedEntry(root: string, { document }: TreeIndex): Promise<string | null> {
   const known = new Set(decodeTree(document).entries.map(({ path }) => path));
   let parent = root;
   let within = '';

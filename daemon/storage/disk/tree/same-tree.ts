@@ -7,7 +7,7 @@ import { encodeTreeIndex, type IndexedFile, type TreeIndex } from './tree-index.
 
 const CHECKS_AT_ONCE = 64;
 
-export interface LikelyTree {
+export interface TreeMatch {
   /** The directory's current index (tree-index.ts), encoded. */
   readonly tree: Uint8Array;
   /** Files whose identity differs from the one that was hashed. */
@@ -15,7 +15,7 @@ export interface LikelyTree {
 }
 
 /** Compares names and sizes. Additional files are ignored. @returns null if a file is missing or its size differs. */
-export async function likelyTree(root: string, { document, files }: TreeIndex): Promise<LikelyTree | null> {
+export async function matchTreeBySizes(root: string, { document, files }: TreeIndex): Promise<TreeMatch | null> {
   const found: (FileIdentity & { path: string })[] = [];
   // Check the first file alone, since most candidates fail there.
   for (let from = 0, count = 1; from < files.length; from += count, count = CHECKS_AT_ONCE) {

@@ -8,7 +8,7 @@ import { requireFileName } from '../../../../codec/ids.ts';
 import { TREE_DEPTH_MAX, TREE_ENTRIES_MAX } from '../../../../codec/limits.ts';
 import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import type { FileIdentity } from '../../../base/system/file-identity.ts';
-import { planted } from '../../../base/system/other-users.ts';
+import { plantedHardLinkError } from '../../../base/system/other-users.ts';
 import { encodeTreeIndex } from './tree-index.ts';
 import { runTreeJob, STATS_LENGTH, TreeJobError } from './tree-thread.ts';
 
@@ -66,11 +66,11 @@ async function scanDirectory(root: DirectoryHandle, at: { onDisk: string; listed
   const stats = answer.stats!;
   for (const [i, name] of names.entries()) {
     const listed = requireName(directory, name);
-    const basisFile = seen.get(listed);
-    if (basisFile !== undefined) {
+    const twin = seen.get(listed);
+    if (twin !== undefined) {
       throw new MtError(
         'INVALID_NAME',
-        `${join(directory, name)} and ${join(directory, basisFile)} have names that look the same`,
+        `${join(directory, name)} and ${join(directory, twin)} have names that look the same`,
         'Rename one of them.',
       );
     }
@@ -113,7 +113,7 @@ function requireName(directory: string, name: string): string {
 function unreadable(directory: string, cause: unknown): never {
   const { code } = cause as NodeJS.ErrnoException;
   const path = cause instanceof TreeJobError ? cause.path : directory;
-  if (code === 'PLANTED') throw planted(path);
+  if (code === 'PLANTED') throw plantedHardLinkError(path);
   if (code === 'NOT_UTF8')
     throw new MtError('INVALID_NAME', `The name of ${path} is not valid text (UTF-8)`, 'Rename it.');
   if (code === 'EACCES' || code === 'EPERM') throw new MtError('PERMISSION', `You are not allowed to read ${path}`);

@@ -62,7 +62,7 @@ export type TreeJob =
 /** The numbers in one row: mode, inode, mtime ns, size, ctime ns. */
 export const STATS_LENGTH = 5;
 
-export interface TreeAnswer {
+export interface TreeJobResult {
   readonly names?: string[];
   readonly stats?: BigInt64Array;
   /** 1 for each file that was hard-linked. */
@@ -75,7 +75,7 @@ export interface TreeAnswer {
   readonly failed?: { readonly code: string; readonly path: string };
 }
 
-/** A failed job. `code` is as in TreeAnswer, and `path` is absolute. */
+/** A failed job. `code` is as in TreeJobResult, and `path` is absolute. */
 export class TreeJobError extends Error {
   readonly code: string;
   readonly path: string;
@@ -87,14 +87,14 @@ export class TreeJobError extends Error {
   }
 }
 
-let thread: JobThread<TreeJob & { root: string }, TreeAnswer> | null = null;
+let thread: JobThread<TreeJob & { root: string }, TreeJobResult> | null = null;
 
 /**
  * Runs a job in the worker thread, starting it if needed.
  * @param directory must stay open until the promise settles.
  * @throws TreeJobError
  */
-export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Promise<TreeAnswer> {
+export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Promise<TreeJobResult> {
   if (!thread?.isAlive)
     thread = new JobThread({ name: 'tree-worker', beside: import.meta.url, heap: HEAP, idleMsMax: IDLE_MS_MAX });
   const answer = await thread.run({ ...job, root: directory.root });

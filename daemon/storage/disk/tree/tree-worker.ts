@@ -21,11 +21,11 @@ import { closing } from '../../../../codec/closing.ts';
 import { join } from '../../../../codec/group-path.ts';
 import { openDescriptor } from '../../../../codec/system/base/descriptor.ts';
 import { ownUid } from '../../../../codec/system/base/users.ts';
-import { Descent } from '../../../base/system/directory-handle.ts';
+import { PathResolver } from '../../../base/system/directory-handle.ts';
 import { isUnknownError } from '../../../base/system/disk-error.ts';
-import { mayBePlanted } from '../../../base/system/other-users.ts';
+import { mayBePlantedHardLink } from '../../../base/system/other-users.ts';
 import { SYSTEM_FILES } from './system-files.ts';
-import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
+import { STATS_LENGTH, type TreeJobResult, type TreeJob } from './tree-thread.ts';
 
 type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
 
@@ -42,13 +42,13 @@ class Failed extends Error {
 }
 
 parentPort!.on('message', (job: TreeJob & { root: string }) => {
-  const descent = new Descent(job.root);
+  const descent = new PathResolver(job.root);
   const answer = run(job, descent);
   descent.close();
   parentPort!.postMessage(answer);
 });
 
-function run(job: TreeJob, descent: Descent): TreeAnswer {
+function run(job: TreeJob, descent: PathResolver): TreeJobResult {
   let path = '';
   /** Runs a function for each path, and records the path at which it fails. */
   const each = (paths: readonly string[], act: (path: string, i: number) => void) => {
@@ -91,7 +91,7 @@ function run(job: TreeJob, descent: Descent): TreeAnswer {
 
 type Each = (paths: readonly string[], act: (path: string, i: number) => void) => void;
 
-function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): TreeAnswer {
+function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): TreeJobResult {
   let end = at;
   each(paths, (path, i) => {
     using file = openDescriptor(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
@@ -108,11 +108,11 @@ function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each):
 }
 
 /** Stats each path. @param directory the stat data of their parent, if they are being checked for sharing. */
-function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): TreeAnswer {
+function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): TreeJobResult {
   const stats = new BigInt64Array(paths.length * STATS_LENGTH);
   each(paths, (path, i) => {
     const found = lstatSync(path, { bigint: true });
-    if (directory && found.isFile() && mayBePlanted(found, directory)) throw new Failed('PLANTED');
+    if (directory && found.isFile() && mayBePlantedHardLink(found, directory)) throw new Failed('PLANTED');
     stats.set(rowOf(found), i * STATS_LENGTH);
   });
   return { stats };
@@ -127,9 +127,9 @@ const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
   'EPERM EACCES EXDEV EMLINK ENOTSUP EOPNOTSUPP ENOSYS EINVAL'.split(' '),
 );
 
-function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): TreeAnswer {
+function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): TreeJobResult {
   const done = new Uint8Array(paths.length);
-  using old = closing(new Descent(from));
+  using old = closing(new PathResolver(from));
   each(paths, (path, i) => {
     const basisFile = old.at(basisFiles[i]!);
     const found = lstatSync(basisFile, { bigint: true });
@@ -145,7 +145,7 @@ function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: E
   return { done };
 }
 
-function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each): TreeAnswer {
+function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each): TreeJobResult {
   const isHere = typeof from !== 'number';
   const content = isHere ? from : new Uint8Array(sizes.reduce((sum, size) => sum + Math.max(0, size), 0));
   if (!isHere) readFully(from, content, position);
@@ -165,7 +165,7 @@ function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each):
  * Removes a directory recursively, except files that changed after `since`.
  * @returns whether anything was kept in it.
  */
-function remove(directory: string, descent: Descent, since: bigint | null): boolean {
+function remove(directory: string, descent: PathResolver, since: bigint | null): boolean {
   const held = descent.directory(directory);
   // Even its owner cannot remove entries from a read-only directory.
   if ((statSync(held).mode & WRITABLE) !== WRITABLE) chmodSync(held, WRITABLE);

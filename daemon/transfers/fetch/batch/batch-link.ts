@@ -3,12 +3,12 @@
 
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../../codec/limits.ts';
-import { LINK_BATCHES_MAX } from '../../../../codec/tracker/batch.ts';
+import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { VersionRef } from '../../../network/flow/ports.ts';
 import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
-import type { LinkOwner, PeerLink } from '../../../network/peer/connection/peer-link.ts';
+import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-link.ts';
 import { dial } from '../../../network/peer/dial.ts';
 import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';
@@ -31,10 +31,10 @@ export interface SourceRequest {
   readonly sizeBytes: number;
   readonly parser: RecordParser;
   /** Called once, unless the request is cancelled. null: every record came. */
-  readonly onEnd: (failure: LinkFailure | null) => void;
+  readonly onEnd: (failure: ConnectionFailure | null) => void;
 }
 
-export interface LinkFailure {
+export interface ConnectionFailure {
   /**
    * `older`: the peer's release has no batches. `unresponsive`: it cannot be reached, stalls or breaks the protocol.
    * `interrupted`: an open connection ended, so a new one with a new ticket may work.
@@ -45,18 +45,18 @@ export interface LinkFailure {
 
 type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 
-export class BatchLink implements LinkOwner {
+export class BatchConnection implements ConnectionOwner {
   /** Why the connection closed; null while it is usable. */
-  failure: LinkFailure | null = null;
+  failure: ConnectionFailure | null = null;
   /**
    * Time spent waiting for content. It is counted in checks, so that a suspended process does not blame its sources.
    */
-  owedMs = 0;
+  stalledMs = 0;
   readonly #context: FetchContext;
   readonly #budget: DownloadBudget;
   readonly #sent = new Map<number, SourceRequest>();
   #queue: SourceRequest[] = [];
-  #link: PeerLink | null = null;
+  #connection: PeerConnection | null = null;
   #stopDialling: (() => void) | null = null;
   #lastNumber = 0;
   #idleMs = 0;
@@ -67,19 +67,19 @@ export class BatchLink implements LinkOwner {
   /** @param openers files that the peer has. */
   constructor(context: FetchContext, peer: PeerInfo, openers: readonly Opener[]) {
     this.#context = context;
-    this.#budget = new DownloadBudget(context.resources.keepLimiter);
+    this.#budget = new DownloadBudget(context.resources.backgroundLimiter);
     this.#dial(peer, openers.slice(0, OPENERS_MAX)).catch((error: unknown) =>
       this.close({ kind: 'interrupted', error: toMtError(error) }),
     );
   }
 
   get isConnected(): boolean {
-    return this.#link !== null && this.failure === null;
+    return this.#connection !== null && this.failure === null;
   }
 
   /** Whether this daemon's own download limit throttles the connection. */
   get isLimited(): boolean {
-    return this.#link?.isPaused === true;
+    return this.#connection?.isPaused === true;
   }
 
   /** Bytes of all unfinished requests. */
@@ -97,30 +97,30 @@ export class BatchLink implements LinkOwner {
     for (const [piece, other] of this.#sent) {
       if (other !== request) continue;
       this.#sent.delete(piece);
-      this.#link?.send({ type: 'cancel', piece });
+      this.#connection?.send({ type: 'cancel', piece });
     }
     this.#sendQueued();
   }
 
   /** Advances the stall and idle timeouts. Must be called every CHECK_MS. */
   check(): void {
-    const isOwing = this.#link === null || this.#sent.size > 0;
+    const isWaiting = this.#connection === null || this.#sent.size > 0;
     // A relayed connection ages while it is used too, so that its successor tries a direct route.
-    this.#idleMs = isOwing && !this.#link?.isRelayed ? 0 : this.#idleMs + CHECK_MS;
-    if (this.isLimited) this.owedMs = 0;
-    else if (isOwing) this.owedMs += CHECK_MS;
-    if (this.owedMs > STALL_MS_MAX) {
+    this.#idleMs = isWaiting && !this.#connection?.isRelayed ? 0 : this.#idleMs + CHECK_MS;
+    if (this.isLimited) this.stalledMs = 0;
+    else if (isWaiting) this.stalledMs += CHECK_MS;
+    if (this.stalledMs > STALL_MS_MAX) {
       this.close({ kind: 'unresponsive', error: new MtError('TIMEOUT', 'The peer does not answer') });
-    } else if (!isOwing && this.#idleMs > IDLE_MS) {
+    } else if (!isWaiting && this.#idleMs > IDLE_MS) {
       this.close({ kind: 'interrupted', error: new MtError('CLOSED', 'The link was idle') });
     }
   }
 
-  close(failure: LinkFailure): void {
+  close(failure: ConnectionFailure): void {
     if (this.failure) return;
     this.failure = failure;
     this.#stopDialling?.();
-    this.#link?.close();
+    this.#connection?.close();
     const requests = [...this.#sent.values(), ...this.#queue.splice(0)];
     this.#sent.clear();
     for (const { onEnd } of requests) onEnd(failure);
@@ -134,12 +134,12 @@ export class BatchLink implements LinkOwner {
     });
     if (this.failure) return;
     if (!located) return await this.#dial(peer, others);
-    const onLink = (link: PeerLink): void => {
-      link.owner = this;
-      this.#link = link;
+    const onConnected = (connection: PeerConnection): void => {
+      connection.owner = this;
+      this.#connection = connection;
       this.#stopDialling = null;
-      this.owedMs = 0;
-      if (link.welcome.batches) this.#sendQueued();
+      this.stalledMs = 0;
+      if (connection.welcome.batches) this.#sendQueued();
       else this.close({ kind: 'older', error: new MtError('PROTOCOL_VERSION', 'The peer knows no batches') });
     };
     // No `reach`: either its first heartbeat is still due, or it is of release 0.1.0, which refuses this hello.
@@ -149,21 +149,21 @@ export class BatchLink implements LinkOwner {
       this.close({ kind: isOlder ? 'older' : isRefusal ? 'interrupted' : 'unresponsive', error });
     };
     const options = { dialler, ...opener!, ticket: located.ticket, isForGroup: true, isByContent: true };
-    this.#stopDialling = dial({ peer: { reach: { addresses: [] }, ...peer }, ...options }, onLink, onFailed);
+    this.#stopDialling = dial({ peer: { reach: { addresses: [] }, ...peer }, ...options }, onConnected, onFailed);
   }
 
   #sendQueued(): void {
-    while (this.isConnected && this.#sent.size < LINK_BATCHES_MAX && this.#queue.length > 0) {
+    while (this.isConnected && this.#sent.size < BATCHES_PER_CONNECTION_MAX && this.#queue.length > 0) {
       const request = this.#queue.shift()!;
       do this.#lastNumber = (this.#lastNumber + 1) % PIECE_COUNT_MAX;
       while (this.#sent.has(this.#lastNumber));
       this.#sent.set(this.#lastNumber, request);
       const { ticket, hashes, wanted } = request;
-      this.#link!.tell({ type: 'batch', piece: this.#lastNumber, ticket, hashes, wanted });
+      this.#connection!.sendExtension({ type: 'batch', piece: this.#lastNumber, ticket, hashes, wanted });
     }
   }
 
-  onBlock(_link: PeerLink, { piece, size }: BlockHeader): Buffer | null {
+  onBlock(_connection: PeerConnection, { piece, size }: BlockHeader): Buffer | null {
     this.#isBlockWanted = this.#sent.has(piece);
     if (!this.#isBlockWanted) return null;
     this.#block ??= Buffer.allocUnsafeSlow(BLOCK_SIZE);
@@ -171,27 +171,27 @@ export class BatchLink implements LinkOwner {
   }
 
   /** Parses a block into its request's records. @throws MtError PROTOCOL, which closes the connection. */
-  onBlockEnd(_link: PeerLink, { piece, size }: BlockHeader, kept: boolean): void {
+  onBlockEnd(_connection: PeerConnection, { piece, size }: BlockHeader, kept: boolean): void {
     const request = this.#sent.get(piece);
     if (!request || !kept) return;
     request.parser.push(this.#block!.subarray(0, size));
     if (!request.parser.isDone || !this.#sent.delete(piece)) return;
-    this.owedMs = 0;
+    this.stalledMs = 0;
     this.#sendQueued();
     request.onEnd(null);
   }
 
   get isContentLimited(): boolean {
-    return this.#context.resources.keepLimiter.rate > 0;
+    return this.#context.resources.backgroundLimiter.rate > 0;
   }
 
-  onContent(link: PeerLink, bytes: number): void {
-    if (this.#isBlockWanted) this.owedMs = Math.max(0, this.owedMs - bytes / BYTES_PER_MS_MIN);
+  onContent(connection: PeerConnection, bytes: number): void {
+    if (this.#isBlockWanted) this.stalledMs = Math.max(0, this.stalledMs - bytes / BYTES_PER_MS_MIN);
     this.#context.resources.downMeter.add(bytes);
-    this.#budget.pay(link, bytes);
+    this.#budget.charge(connection, bytes);
   }
 
-  onClose(_link: PeerLink, error: MtError): void {
+  onClose(_connection: PeerConnection, error: MtError): void {
     this.close({ kind: isMtError(error, 'PROTOCOL', 'TOO_LARGE') ? 'unresponsive' : 'interrupted', error });
   }
 }

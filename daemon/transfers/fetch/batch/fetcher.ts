@@ -8,9 +8,9 @@ import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
-import { BatchLinks } from './batch-links.ts';
-import { deliverFrom } from './local.ts';
-import { type BatchItem, type Missed, Round } from './round.ts';
+import { BatchConnectionPool } from './batch-links.ts';
+import { deliverFromLocalCopies } from './local.ts';
+import { type BatchItem, type MissedItem, BatchRound } from './round.ts';
 
 /** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
 const SINGLES_AT_ONCE = 16;
@@ -20,14 +20,14 @@ const LOCATE_BYTES_MAX = 384 * 1024;
 export class BatchFetcher {
   readonly #context: FetchContext;
   readonly #staged: StagedDownloads;
-  readonly #links: BatchLinks;
+  readonly #connections: BatchConnectionPool;
   readonly #running = new Set<AbortController>();
   #isClosed = false;
 
   constructor(context: FetchContext, staged: StagedDownloads) {
     this.#context = context;
     this.#staged = staged;
-    this.#links = new BatchLinks(context);
+    this.#connections = new BatchConnectionPool(context);
   }
 
   /**
@@ -61,7 +61,7 @@ export class BatchFetcher {
   /** Ends all batches with this error, and closes their connections. */
   stop(error: MtError): void {
     for (const running of this.#running) running.abort(error);
-    this.#links.closeAll(error);
+    this.#connections.closeAll(error);
   }
 
   close(): void {
@@ -77,26 +77,26 @@ export class BatchFetcher {
     for (const item of items) {
       signal.throwIfAborted();
       const absentFrom = searched?.absent.has(item.hash) ? searched.root : undefined;
-      if (!(await deliverFrom(copies.find({ ...item, groupId, absentFrom }, 'own'), item, request))) remote.push(item);
+      if (!(await deliverFromLocalCopies(copies.find({ ...item, groupId, absentFrom }, 'own'), item, request))) remote.push(item);
     }
     const errors = new Map<number, MtError>();
     await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
       const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
       if (!failure) return;
       const members = await copies.inBundles.candidates({ ...item, groupId }, item.sizeBytes);
-      if (!(await deliverFrom(members, item, request))) errors.set(item.index, failure);
+      if (!(await deliverFromLocalCopies(members, item, request))) errors.set(item.index, failure);
     });
     return errors;
   }
 
-  async #stream(request: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
-    const missed: Missed[] = [];
+  async #stream(request: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
+    const missed: MissedItem[] = [];
     for (let part of splitForLocate(items)) {
       // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second one is not.
       for (let idleRounds = 0; part.length > 0; ) {
         const failed = await this.#round(request, part);
         if (failed.length === part.length) idleRounds++;
-        const isRepeated = ({ next }: Missed) => next === 'again' && idleRounds < 2;
+        const isRepeated = ({ next }: MissedItem) => next === 'again' && idleRounds < 2;
         missed.push(...failed.filter((one) => !isRepeated(one)));
         part = failed.filter(isRepeated).map(({ item }) => item);
       }
@@ -104,15 +104,15 @@ export class BatchFetcher {
     return missed;
   }
 
-  async #round({ groupId, signal, onContent }: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
+  async #round({ groupId, signal, onContent }: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
     const { trackers, identity } = this.#context.ports;
     const located = await trackers.locateBatch(groupId, items, { signal });
-    return await new Round({
+    return await new BatchRound({
       groupId,
       items,
       located,
       signal,
-      links: this.#links,
+      connections: this.#connections,
       ownFingerprint: identity.fingerprint,
       onContent: ({ index }, bytes, content) => onContent(index, bytes, content),
     }).run();

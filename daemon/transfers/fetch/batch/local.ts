@@ -2,12 +2,12 @@
 
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
 import { hashBytes } from '../../../storage/disk/hash-bytes.ts';
-import type { Place } from '../../../storage/local-content/holder.ts';
+import type { HashedFile } from '../../../storage/local-content/holder.ts';
 import { readRange } from '../../../storage/local-content/read-range.ts';
 import type { BatchItem } from './round.ts';
 
 /** Delivers the item from the first place that has its bytes. @returns false if none has. */
-export async function deliverFrom(places: Iterable<Place>, item: BatchItem, request: BatchRequest): Promise<boolean> {
+export async function deliverFromLocalCopies(places: Iterable<HashedFile>, item: BatchItem, request: BatchRequest): Promise<boolean> {
   for (const { path } of places) {
     const bytes = await readRange(path, 0, item.sizeBytes);
     const hashed = bytes && hashBytes(bytes);

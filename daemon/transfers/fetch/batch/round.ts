@@ -2,15 +2,15 @@
 // lacks it, fails, or falls behind. The first verified copy counts. No item is requested twice from the same source.
 
 import { hasCause, withCause } from '../../../../codec/causes/causes.ts';
-import { unreached } from '../../../../codec/causes/unreached.ts';
+import { unreachableHoldersReason } from '../../../../codec/causes/unreached.ts';
 import { MtError, type Reason } from '../../../../codec/errors.ts';
 import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { FetchedContent, WantedContent } from '../../../network/flow/folder-ports.ts';
 import type { LocatedBatch } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import { NoSeeders } from '../reasons.ts';
-import type { BatchLink, LinkFailure, SourceRequest } from './batch-link.ts';
-import type { BatchLinks } from './batch-links.ts';
+import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-link.ts';
+import type { BatchConnectionPool } from './batch-links.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
 import { verifiedManifest } from './verify.ts';
 
@@ -27,18 +27,18 @@ export interface BatchItem extends WantedContent {
 }
 
 /** An item that did not arrive. */
-export interface Missed {
+export interface MissedItem {
   readonly item: BatchItem;
   readonly error: MtError;
   /** `again`: a connection was interrupted. `older`: a peer without batches has it. null: nothing else can be tried. */
   readonly next: 'again' | 'older' | null;
 }
 
-export interface RoundOptions {
+export interface BatchRoundOptions {
   readonly groupId: string;
   readonly items: readonly BatchItem[];
   readonly located: LocatedBatch;
-  readonly links: BatchLinks;
+  readonly connections: BatchConnectionPool;
   readonly ownFingerprint: string;
   readonly signal: AbortSignal;
   readonly onContent: (item: BatchItem, bytes: Uint8Array, content: FetchedContent) => void;
@@ -52,33 +52,33 @@ interface Wanted {
   /** The sources not tried yet, the preferred source first. */
   sources: PeerInfo[];
   /** The number of pending requests that include it. */
-  askedCount: number;
+  requestCount: number;
   isDone: boolean;
   reason: Reason | undefined;
-  next: Missed['next'];
+  next: MissedItem['next'];
 }
 
 interface Running {
   readonly peer: PeerInfo;
-  readonly link: BatchLink;
+  readonly connection: BatchConnection;
   readonly request: SourceRequest;
   readonly wanted: readonly Wanted[];
-  answeredCount: number;
+  receivedCount: number;
   /** Bytes received since the last check for slow sources. */
   recentBytes: number;
 }
 
-export class Round {
-  readonly #options: RoundOptions;
+export class BatchRound {
+  readonly #options: BatchRoundOptions;
   readonly #wanted: Wanted[] = [];
-  readonly #unknown: Missed[] = [];
+  readonly #unknown: MissedItem[] = [];
   readonly #hashes: Buffer;
   readonly #running = new Set<Running>();
-  readonly #ended = Promise.withResolvers<Missed[]>();
+  readonly #ended = Promise.withResolvers<MissedItem[]>();
   #isOver = false;
 
   /** @throws MtError PROTOCOL if the tracker's response does not fit the items. */
-  constructor(options: RoundOptions) {
+  constructor(options: BatchRoundOptions) {
     this.#options = options;
     const { groupId, items, located, ownFingerprint } = options;
     const sources = located.sources
@@ -99,7 +99,7 @@ export class Round {
         position: this.#wanted.length,
         pieceSize: 2 ** shift,
         sources: sources.filter(({ has }) => has!.has(at)).map(({ peer }) => peer),
-        askedCount: 0,
+        requestCount: 0,
         isDone: false,
         reason: undefined,
         next: null,
@@ -112,7 +112,7 @@ export class Round {
    * Fetches the items, and returns those that did not arrive.
    * @throws the signal's reason, or what `onContent` threw.
    */
-  async run(): Promise<Missed[]> {
+  async run(): Promise<MissedItem[]> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     const onAbort = () => this.#fail(signal.reason);
@@ -132,7 +132,7 @@ export class Round {
     if (this.#isOver) return;
     for (const running of this.#running) if (openItems(running).length === 0) this.#cancel(running);
     this.#assign(
-      this.#wanted.filter(({ isDone, askedCount }) => !isDone && askedCount === 0),
+      this.#wanted.filter(({ isDone, requestCount }) => !isDone && requestCount === 0),
       () => true,
     );
     if (this.#running.size > 0) return;
@@ -151,13 +151,13 @@ export class Round {
     this.#advance();
     if (this.#isOver) return;
     const all = [...this.#running];
-    const isSilent = ({ link }: Running) => link.owedMs >= HEDGE_MS;
+    const isSilent = ({ connection }: Running) => connection.stalledMs >= HEDGE_MS;
     const coming = new Set(all.filter((running) => !isSilent(running)).flatMap(openItems));
     const late = new Set<Wanted>();
     for (const running of all) {
       const open = openItems(running);
-      const isSlow = running.recentBytes < HEDGE_BYTES_MIN && !running.link.isLimited;
-      const alone = isSlow ? open.filter(({ askedCount }) => askedCount === 1) : [];
+      const isSlow = running.recentBytes < HEDGE_BYTES_MIN && !running.connection.isLimited;
+      const alone = isSlow ? open.filter(({ requestCount }) => requestCount === 1) : [];
       const repeated = isSilent(running) ? open.filter((one) => !coming.has(one)) : alone.slice(alone.length >> 1);
       for (const wanted of repeated) late.add(wanted);
       running.recentBytes = 0;
@@ -168,16 +168,16 @@ export class Round {
     );
   }
 
-  #assign(all: readonly Wanted[], mayAsk: (peer: PeerInfo) => boolean): void {
-    const { groupId, links } = this.#options;
-    const plans = new Map<PeerInfo, { wanted: Wanted[]; loadBytes: number; failure: LinkFailure | null }>();
+  #assign(all: readonly Wanted[], mayUse: (peer: PeerInfo) => boolean): void {
+    const { groupId, connections } = this.#options;
+    const plans = new Map<PeerInfo, { wanted: Wanted[]; loadBytes: number; failure: ConnectionFailure | null }>();
     const planOf = (peer: PeerInfo) => {
       if (!plans.has(peer)) {
-        const link = links.find(groupId, peer);
-        const isPrompt = link?.isConnected === true && link.owedMs < HEDGE_MS;
+        const connection = connections.find(groupId, peer);
+        const isPrompt = connection?.isConnected === true && connection.stalledMs < HEDGE_MS;
         // Prefer a responsive connection, then a new one, then a stalled one.
-        const loadBytes = (link?.pendingBytes ?? 0) + (isPrompt ? 0 : link?.owedMs ? 4 : 1) * SPLIT_BYTES;
-        plans.set(peer, { wanted: [], loadBytes, failure: links.recentFailure(groupId, peer) });
+        const loadBytes = (connection?.pendingBytes ?? 0) + (isPrompt ? 0 : connection?.stalledMs ? 4 : 1) * SPLIT_BYTES;
+        plans.set(peer, { wanted: [], loadBytes, failure: connections.recentFailure(groupId, peer) });
       }
       return plans.get(peer)!;
     };
@@ -187,24 +187,24 @@ export class Round {
       for (const peer of wanted.sources) {
         const { failure } = planOf(peer);
         if (failure) noteFailure(wanted, peer, failure);
-        else if (mayAsk(peer) && (!best || rank(peer) < rank(best))) best = peer;
+        else if (mayUse(peer) && (!best || rank(peer) < rank(best))) best = peer;
       }
       if (!best) continue;
       wanted.sources = wanted.sources.filter((peer) => peer !== best);
       planOf(best).wanted.push(wanted);
       planOf(best).loadBytes += wanted.item.sizeBytes;
     }
-    for (const [peer, { wanted }] of plans) if (wanted.length > 0) this.#ask(peer, wanted);
+    for (const [peer, { wanted }] of plans) if (wanted.length > 0) this.#request(peer, wanted);
   }
 
-  #ask(peer: PeerInfo, wanted: readonly Wanted[]): void {
-    const { groupId, links, located } = this.#options;
+  #request(peer: PeerInfo, wanted: readonly Wanted[]): void {
+    const { groupId, connections, located } = this.#options;
     const openers = () => wanted.map(({ item: { fileName, manifestHash } }) => ({ groupId, fileName, manifestHash }));
-    const link = links.find(groupId, peer) ?? links.open(groupId, peer, openers());
+    const connection = connections.find(groupId, peer) ?? connections.open(groupId, peer, openers());
     const bits = new Bitfield(this.#wanted.length);
     for (const one of wanted) {
       bits.set(one.position);
-      one.askedCount++;
+      one.requestCount++;
     }
     const sizes = wanted.map(({ item }) => item.sizeBytes);
     const request: SourceRequest = {
@@ -215,21 +215,21 @@ export class Round {
       parser: new RecordParser(sizes, (file) => this.#onRecord(running, file)),
       onEnd: (failure) => {
         this.#running.delete(running);
-        for (const one of wanted.slice(running.answeredCount)) {
-          one.askedCount--;
+        for (const one of wanted.slice(running.receivedCount)) {
+          one.requestCount--;
           if (failure) noteFailure(one, peer, failure);
         }
         this.#advance();
       },
     };
-    const running: Running = { peer, link, request, wanted, answeredCount: 0, recentBytes: 0 };
+    const running: Running = { peer, connection, request, wanted, receivedCount: 0, recentBytes: 0 };
     this.#running.add(running);
-    link.request(request);
+    connection.request(request);
   }
 
   #onRecord(running: Running, file: ReceivedFile | null): void {
-    const wanted = running.wanted[running.answeredCount++]!;
-    wanted.askedCount--;
+    const wanted = running.wanted[running.receivedCount++]!;
+    wanted.requestCount--;
     running.recentBytes += file?.bytes.length ?? 0;
     if (this.#isOver || wanted.isDone) return;
     const manifest = file && verifiedManifest(file.bytes, wanted.pieceSize, wanted.item.hash);
@@ -250,7 +250,7 @@ export class Round {
 
   #cancel(running: Running): void {
     this.#running.delete(running);
-    running.link.cancel(running.request);
+    running.connection.cancel(running.request);
   }
 
   #fail(error: unknown): void {
@@ -260,15 +260,15 @@ export class Round {
   }
 }
 
-function openItems({ wanted, answeredCount }: Running): Wanted[] {
-  return wanted.slice(answeredCount).filter(({ isDone }) => !isDone);
+function openItems({ wanted, receivedCount }: Running): Wanted[] {
+  return wanted.slice(receivedCount).filter(({ isDone }) => !isDone);
 }
 
-function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: LinkFailure): void {
+function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: ConnectionFailure): void {
   const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
   const message = `${user_id} has this file, but did not send it: ${error.message}`;
   if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');
-  else wanted.reason = isSilent ? unreached([user_id]) : withCause(message, 'not_sent', { user: user_id });
+  else wanted.reason = isSilent ? unreachableHoldersReason([user_id]) : withCause(message, 'not_sent', { user: user_id });
   if (kind === 'older') wanted.next = 'older';
   else if (kind === 'interrupted') wanted.next ??= 'again';
 }

@@ -4,15 +4,15 @@
 
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
-import { cutRuns, type Guess, type Run } from '../../../pieces/guesses.ts';
-import type { BasisFile, BasisFiles, Placed } from '../../../storage/disk/make-entries.ts';
-import type { Follower, PieceDisk } from '../../../storage/disk/piece-disk.ts';
+import { cutRuns, type Guess, type BasisRun } from '../../../pieces/guesses.ts';
+import type { BasisFile, BasisFiles, PlannedEntry } from '../../../storage/disk/make-entries.ts';
+import type { RunningHash, PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { BasisChanged, ReadHasher, type ReferencedContent } from '../../../storage/disk/referenced-content.ts';
 import { fileAt, type IndexedFile } from '../../../storage/disk/tree/tree-index.ts';
 import { STATS_LENGTH, statAll } from '../../../storage/disk/tree/tree-thread.ts';
 import type { Basis } from './basis.ts';
-import { canPass, type Passage, passPieces } from './piece-pipeline.ts';
+import { piecesFitSlot, type PiecePipeline, runPiecePipeline } from './piece-pipeline.ts';
 
 /** Pieces read at once, to keep both the disk and the hashing thread busy. */
 const PIECES_AT_ONCE = 3;
@@ -31,7 +31,7 @@ export class BasisReferences implements ReferencedContent {
   readonly #stats: BigInt64Array;
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;
-  readonly #referenced = new Map<number, readonly Run[]>();
+  readonly #referenced = new Map<number, readonly BasisRun[]>();
   #unnoted: number[] = [];
 
   private constructor(
@@ -68,24 +68,24 @@ export class BasisReferences implements ReferencedContent {
   /** The size of all referenced pieces. */
   get sizeBytes(): number {
     let sum = 0;
-    for (const piece of this.#referenced.keys()) sum += this.#file.place(piece).size;
+    for (const piece of this.#referenced.keys()) sum += this.#file.locate(piece).size;
     return sum;
   }
 
   /** Hashes pieces at their guessed positions, and references those that match. */
-  async take(guesses: readonly Guess[], parts: Pick<Passage, 'pool' | 'onGained' | 'signal'>): Promise<void> {
-    await (canPass(this.#file) ? this.#takeSmall(guesses, parts) : this.#takeLarge(guesses, parts));
+  async take(guesses: readonly Guess[], parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+    await (piecesFitSlot(this.#file) ? this.#takeSmall(guesses, parts) : this.#takeLarge(guesses, parts));
     await this.#note();
   }
 
-  async #takeSmall(guesses: readonly Guess[], parts: Pick<Passage, 'pool' | 'onGained' | 'signal'>): Promise<void> {
-    await passPieces(guesses, {
+  async #takeSmall(guesses: readonly Guess[], parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+    await runPiecePipeline(guesses, {
       ...parts,
       file: this.#file,
-      read: ({ piece, runs }, into) => this.#old.readRuns(runs, into, this.#file.place(piece).position),
+      read: ({ piece, runs }, into) => this.#old.readRuns(runs, into, this.#file.locate(piece).position),
       check: async ({ piece, runs }, slot) => {
-        const verifier = this.#disk.verifier(this.#file.content.manifest.size);
-        void this.#disk.add(verifier, slot.bytes.subarray(0, this.#file.place(piece).size));
+        const verifier = this.#disk.startPieceHash(this.#file.content.manifest.size);
+        void this.#disk.add(verifier, slot.bytes.subarray(0, this.#file.locate(piece).size));
         if (!(await this.#isDigest(verifier, piece))) return false;
         await this.#addReference(piece, runs);
         return true;
@@ -95,7 +95,7 @@ export class BasisReferences implements ReferencedContent {
 
   async #takeLarge(
     guesses: readonly Guess[],
-    { onGained, signal }: Pick<Passage, 'onGained' | 'signal'>,
+    { onGained, signal }: Pick<PiecePipeline, 'onGained' | 'signal'>,
   ): Promise<void> {
     const hashers: ReadHasher[] = [];
     await forEachConcurrently(guesses, PIECES_AT_ONCE, async ({ piece, runs }, worker) => {
@@ -143,7 +143,7 @@ export class BasisReferences implements ReferencedContent {
     return true;
   }
 
-  async #matchOf({ path, position, size }: Placed): Promise<BasisFile | null> {
+  async #matchOf({ path, position, size }: PlannedEntry): Promise<BasisFile | null> {
     const file = this.#likelyMatch(path, position, size);
     if (!file || !(await this.#isIdentical(file, position))) return null;
     const row = fileAt(this.#files, file.position);
@@ -154,10 +154,10 @@ export class BasisReferences implements ReferencedContent {
     await this.#old.close();
   }
 
-  async #isRight(piece: number, runs: readonly Run[], hasher: ReadHasher): Promise<boolean> {
-    const verifier = this.#disk.verifier(this.#file.content.manifest.size);
+  async #isRight(piece: number, runs: readonly BasisRun[], hasher: ReadHasher): Promise<boolean> {
+    const verifier = this.#disk.startPieceHash(this.#file.content.manifest.size);
     const isRead = await hasher
-      .add(verifier, this.#file.place(piece), (into, position) => this.#readRuns(runs, into, position))
+      .add(verifier, this.#file.locate(piece), (into, position) => this.#readRuns(runs, into, position))
       .then(
         () => true,
         (error: unknown) => {
@@ -168,14 +168,14 @@ export class BasisReferences implements ReferencedContent {
     return (await this.#isDigest(verifier, piece)) && isRead;
   }
 
-  async #isDigest(verifier: Follower, piece: number): Promise<boolean> {
+  async #isDigest(verifier: RunningHash, piece: number): Promise<boolean> {
     const digest = await new Promise<Uint8Array>((resolve) =>
       this.#disk.digest(verifier, (answer) => resolve(answer.digest!)),
     );
     return Buffer.compare(digest, this.#file.sha256(piece)) === 0;
   }
 
-  async #addReference(piece: number, runs: readonly Run[]): Promise<void> {
+  async #addReference(piece: number, runs: readonly BasisRun[]): Promise<void> {
     this.#referenced.set(piece, runs);
     this.#unnoted.push(piece);
     if (this.#unnoted.length >= NOTED_TOGETHER) await this.#note();
@@ -187,7 +187,7 @@ export class BasisReferences implements ReferencedContent {
     await this.#file.noteReferenced(pieces);
   }
 
-  async #readRuns(runs: readonly Run[], into: Uint8Array, position: number): Promise<void> {
+  async #readRuns(runs: readonly BasisRun[], into: Uint8Array, position: number): Promise<void> {
     const isRead = await this.#old.readRuns(cutRuns(runs, position, into.length)!, into, position);
     if (!isRead) throw new BasisChanged('An older copy was changed while it was read');
   }

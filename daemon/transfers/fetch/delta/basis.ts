@@ -2,9 +2,9 @@
 // read-only. It may have been edited, since every piece taken from it is verified.
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { DirectoryHandle, openInPlace } from '../../../base/system/directory-handle.ts';
+import { DirectoryHandle, openWithoutSymlinks } from '../../../base/system/directory-handle.ts';
 import { readFully } from '../../../base/system/read-fully.ts';
-import type { Run } from '../../../pieces/guesses.ts';
+import type { BasisRun } from '../../../pieces/guesses.ts';
 import type { ServableShare } from '../../../storage/database/share-store.ts';
 import type { HashSource } from '../../../storage/disk/hash.ts';
 import { readTreeIndex, type TreeIndex } from '../../../storage/disk/tree/tree-index.ts';
@@ -38,12 +38,12 @@ export class Basis {
    */
   static async open({ path, inode, tree }: BasisFile): Promise<Basis | null> {
     if (tree) {
-      const directory = await DirectoryHandle.again({ path, inode }).catch(() => null);
+      const directory = await DirectoryHandle.reopen({ path, inode }).catch(() => null);
       const index = readTreeIndex(tree);
       const source = directory && new TreeSource(directory, index);
       return source && new Basis(directory.handle, index.sizeBytes, { directory, index, source });
     }
-    const handle = await openInPlace(path, constants.O_RDONLY).catch(() => null);
+    const handle = await openWithoutSymlinks(path, constants.O_RDONLY).catch(() => null);
     const stats = await handle?.stat();
     if (handle && stats?.isFile()) return new Basis(handle, stats.size, null);
     await handle?.close();
@@ -58,7 +58,7 @@ export class Basis {
   }
 
   /** Fills `into` with the new content from `position` on. The runs must cover all of it. @returns as `read`. */
-  async readRuns(runs: readonly Run[], into: Uint8Array, position: number): Promise<boolean> {
+  async readRuns(runs: readonly BasisRun[], into: Uint8Array, position: number): Promise<boolean> {
     for (const { at, from, size } of runs) {
       if (!(await this.read(into.subarray(at - position, at - position + size), from))) return false;
     }

@@ -7,8 +7,8 @@ import { MtError } from '../../../../codec/errors.ts';
 import type { LocatedFile, VersionRef } from '../../../network/flow/ports.ts';
 import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
-import type { Detail, Parts } from '../../../network/peer/connection/link-messages.ts';
-import type { LinkOwner, PeerLink } from '../../../network/peer/connection/peer-link.ts';
+import type { ExtensionMessage, PieceRanges } from '../../../network/peer/connection/link-messages.ts';
+import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-link.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { FetchContext } from '../context.ts';
@@ -21,21 +21,21 @@ const BYTES_PER_MS_MIN = 8;
 const CHECK_INTERVAL_MS = 250;
 
 /** A pending request for one piece. */
-interface Question {
-  readonly link: PeerLink;
+interface PendingRequest {
+  readonly connection: PeerConnection;
   readonly onSignatures: ((signatures: Uint8Array | null) => void) | null;
   /** The buffer that receives the requested byte ranges. */
   readonly parts: { readonly into: Buffer; left: number; readonly onDone: (isThere: boolean) => void } | null;
 }
 
-export interface Described {
+export interface DeltaTarget {
   readonly file: VersionRef;
   readonly manifest: Manifest;
   readonly manifestHash: Uint8Array;
   readonly peer: string | null;
 }
 
-export class DeltaLinks implements LinkOwner {
+export class DeltaClient implements ConnectionOwner {
   bytesFetched = 0;
   readonly #context: FetchContext;
   readonly #pieceCount: number;
@@ -43,19 +43,19 @@ export class DeltaLinks implements LinkOwner {
   readonly #sources: Sources;
   readonly #timer: NodeJS.Timeout;
   /** Peers that support delta transfer, and the pieces that they have. */
-  readonly #links = new Map<PeerLink, Bitfield>();
-  readonly #questions = new Map<number, Question>();
+  readonly #connections = new Map<PeerConnection, Bitfield>();
+  readonly #requests = new Map<number, PendingRequest>();
   readonly #waiting = new Set<(isThere: boolean) => void>();
   /** The deadline while a request is pending. */
   #dueMs = 0;
   #isOver = false;
 
-  constructor(context: FetchContext, { file, manifest, manifestHash, peer }: Described, located: LocatedFile | null) {
+  constructor(context: FetchContext, { file, manifest, manifestHash, peer }: DeltaTarget, located: LocatedFile | null) {
     this.#context = context;
     this.#pieceCount = manifest.pieceCount;
     this.#budget = new DownloadBudget(context.resources.downLimiter);
     this.#timer = setInterval(() => {
-      if (this.#isAsking && performance.now() > this.#dueMs) this.giveUp();
+      if (this.#hasPending && performance.now() > this.#dueMs) this.abort();
     }, CHECK_INTERVAL_MS);
     this.#sources = new Sources(
       context,
@@ -64,11 +64,11 @@ export class DeltaLinks implements LinkOwner {
         manifestHash,
         onlyUser: peer,
         isBanned: () => false,
-        onLink: (link) => this.#take(link),
+        onConnected: (connection) => this.#take(connection),
         onTicket: (ticket) => {
-          for (const link of this.#links.keys()) link.sendTicket(ticket);
+          for (const connection of this.#connections.keys()) connection.sendTicket(ticket);
         },
-        onRefused: () => this.giveUp(),
+        onRefused: () => this.abort(),
       },
       located,
     );
@@ -79,93 +79,93 @@ export class DeltaLinks implements LinkOwner {
    * @returns false: there is none, or only daemons of an older release.
    */
   async isReady(): Promise<boolean> {
-    if (this.#isOver || this.#links.size > 0) return !this.#isOver;
+    if (this.#isOver || this.#connections.size > 0) return !this.#isOver;
     this.#expect();
     return await new Promise((resolve) => this.#waiting.add(resolve));
   }
 
   /** Requests a piece's chunk signatures; null if no peer responds. One request per piece at a time. */
-  async describe(piece: number): Promise<Uint8Array | null> {
-    const link = this.#linkFor(piece);
-    if (!link) return null;
+  async requestSignatures(piece: number): Promise<Uint8Array | null> {
+    const connection = this.#connectionFor(piece);
+    if (!connection) return null;
     this.#expect();
     return await new Promise((resolve) => {
-      this.#questions.set(piece, { link, onSignatures: resolve, parts: null });
-      link.tell({ type: 'describe', piece });
+      this.#requests.set(piece, { connection, onSignatures: resolve, parts: null });
+      connection.sendExtension({ type: 'describe', piece });
     });
   }
 
   /** Receives byte ranges of a piece at their offsets in `into`. @returns whether all arrived. */
-  async receive(piece: number, into: Buffer, parts: Parts): Promise<boolean> {
-    const link = this.#linkFor(piece);
-    if (!link) return false;
+  async receive(piece: number, into: Buffer, parts: PieceRanges): Promise<boolean> {
+    const connection = this.#connectionFor(piece);
+    if (!connection) return false;
     this.#expect();
     const left = parts.reduce((sum, [, size]) => sum + size, 0);
     return await new Promise((resolve) => {
-      this.#questions.set(piece, { link, onSignatures: null, parts: { into, left, onDone: resolve } });
-      link.tell({ type: 'parts', piece, parts });
+      this.#requests.set(piece, { connection, onSignatures: null, parts: { into, left, onDone: resolve } });
+      connection.sendExtension({ type: 'parts', piece, parts });
     });
   }
 
-  #linkFor(piece: number): PeerLink | null {
-    const able = [...this.#links].filter(([, have]) => have.has(piece)).map(([link]) => link);
+  #connectionFor(piece: number): PeerConnection | null {
+    const able = [...this.#connections].filter(([, have]) => have.has(piece)).map(([connection]) => connection);
     return (!this.#isOver && able[Math.floor(Math.random() * able.length)]) || null;
   }
 
-  get #isAsking(): boolean {
-    return this.#questions.size + this.#waiting.size > 0;
+  get #hasPending(): boolean {
+    return this.#requests.size + this.#waiting.size > 0;
   }
 
   #expect(): void {
-    if (!this.#isAsking) this.#dueMs = performance.now() + STALL_MS_MAX;
+    if (!this.#hasPending) this.#dueMs = performance.now() + STALL_MS_MAX;
   }
 
   /** Extends the deadline for received bytes. */
-  #noteAnswer(bytes: number): void {
+  #extendDeadline(bytes: number): void {
     const { rate } = this.#context.resources.downLimiter;
     const bytesPerMs = rate > 0 ? Math.min(BYTES_PER_MS_MIN, rate / 2_000) : BYTES_PER_MS_MIN;
     this.#dueMs = Math.min(performance.now() + STALL_MS_MAX, this.#dueMs + bytes / bytesPerMs);
   }
 
   close(): void {
-    this.giveUp();
+    this.abort();
     clearInterval(this.#timer);
     this.#sources.close();
-    for (const link of [...this.#links.keys()]) link.close();
+    for (const connection of [...this.#connections.keys()]) connection.close();
   }
 
-  onDetail(link: PeerLink, detail: Detail): void {
-    const question = this.#questions.get(detail.piece);
-    if (detail.type !== 'outline' || question?.link !== link) return;
-    this.#noteAnswer(detail.bytes.length);
-    this.#questions.delete(detail.piece);
-    question.onSignatures?.(detail.bytes);
+  onExtension(connection: PeerConnection, detail: ExtensionMessage): void {
+    const request = this.#requests.get(detail.piece);
+    if (detail.type !== 'outline' || request?.connection !== connection) return;
+    this.#extendDeadline(detail.bytes.length);
+    this.#requests.delete(detail.piece);
+    request.onSignatures?.(detail.bytes);
   }
 
-  onMessage(link: PeerLink, message: PieceMessage): void {
+  onMessage(connection: PeerConnection, message: PieceMessage): void {
     if (message.type === 'bitfield') {
       const have = Bitfield.fromBytes(message.bytes, this.#pieceCount);
-      if (!have) return link.fail(new MtError('PROTOCOL', 'bitfield: it does not fit the file'));
-      this.#links.set(link, have);
-      this.#tellReady(true);
+      if (!have) return connection.fail(new MtError('PROTOCOL', 'bitfield: it does not fit the file'));
+      this.#connections.set(connection, have);
+      this.#notifyReady(true);
     } else if (message.type === 'have') {
-      for (const piece of message.pieces) if (piece < this.#pieceCount) this.#links.get(link)?.set(piece);
+      for (const piece of message.pieces) if (piece < this.#pieceCount) this.#connections.get(connection)?.set(piece);
     }
   }
 
-  onBlock(link: PeerLink, { piece, offset, size }: BlockHeader): Buffer | null {
-    const question = this.#questions.get(piece);
-    if (question?.link !== link || !question.parts || offset + size > question.parts.into.length) return null;
-    return question.parts.into.subarray(offset, offset + size);
+  onBlock(connection: PeerConnection, { piece, offset, size }: BlockHeader): Buffer | null {
+    const request = this.#requests.get(piece);
+    if (request?.connection !== connection || !request.parts || offset + size > request.parts.into.length) return null;
+    return request.parts.into.subarray(offset, offset + size);
   }
 
-  onBlockEnd(_link: PeerLink, { piece, size }: BlockHeader, kept: boolean): void {
-    const parts = this.#questions.get(piece)?.parts;
+  onBlockEnd(_connection: PeerConnection, { piece, size }: BlockHeader, kept: boolean): void {
+    const parts = this.#requests.get(piece)?.parts;
     if (!parts || !kept) return;
-    this.#noteAnswer(size);
+    this.#extendDeadline(size);
     parts.left -= size;
     if (parts.left > 0) return;
-    this.#questions.delete(piece);
+    this.#requests.delete(piece);
     parts.onDone(true);
   }
 
@@ -173,40 +173,40 @@ export class DeltaLinks implements LinkOwner {
     return this.#context.resources.downLimiter.rate > 0;
   }
 
-  onContent(link: PeerLink, bytes: number): void {
+  onContent(connection: PeerConnection, bytes: number): void {
     this.bytesFetched += bytes;
     this.#context.resources.downMeter.add(bytes, performance.now());
-    this.#budget.pay(link, bytes);
+    this.#budget.charge(connection, bytes);
   }
 
-  onClose(link: PeerLink, error: MtError): void {
-    this.#links.delete(link);
-    for (const [piece, question] of this.#questions) if (question.link === link) this.#drop(piece, question);
-    if (!this.#isOver) this.#sources.lost(link, error);
+  onClose(connection: PeerConnection, error: MtError): void {
+    this.#connections.delete(connection);
+    for (const [piece, request] of this.#requests) if (request.connection === connection) this.#drop(piece, request);
+    if (!this.#isOver) this.#sources.onConnectionLost(connection, error);
   }
 
-  #take(link: PeerLink): void {
-    link.owner = this;
-    link.send({ type: 'bitfield', bytes: Bitfield.full(this.#pieceCount).toBytes() });
-    if (link.welcome.describes || this.#links.size > 0) return;
+  #take(connection: PeerConnection): void {
+    connection.owner = this;
+    connection.send({ type: 'bitfield', bytes: Bitfield.full(this.#pieceCount).toBytes() });
+    if (connection.welcome.describes || this.#connections.size > 0) return;
     // A peer of an older release. Others that are being dialled may be newer, but are not waited for.
-    this.giveUp();
+    this.abort();
   }
 
   /** Fails all pending requests. */
-  giveUp(): void {
+  abort(): void {
     this.#isOver = true;
-    this.#tellReady(false);
-    for (const [piece, question] of this.#questions) this.#drop(piece, question);
+    this.#notifyReady(false);
+    for (const [piece, request] of this.#requests) this.#drop(piece, request);
   }
 
-  #tellReady(isThere: boolean): void {
+  #notifyReady(isThere: boolean): void {
     for (const resolve of this.#waiting) resolve(isThere);
     this.#waiting.clear();
   }
 
-  #drop(piece: number, { onSignatures, parts }: Question): void {
-    this.#questions.delete(piece);
+  #drop(piece: number, { onSignatures, parts }: PendingRequest): void {
+    this.#requests.delete(piece);
     onSignatures?.(null);
     parts?.onDone(false);
   }

@@ -6,31 +6,31 @@ import { isMtError } from '../../../../codec/errors.ts';
 import { fileError } from '../../../base/system/disk-error.ts';
 import type { LocatedFile, PeerPorts } from '../../../network/flow/ports.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { OpenContext, SwarmRequest, Target } from '../context.ts';
+import type { OpenContext, SwarmRequest, FetchTarget } from '../context.ts';
 import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';
 import { BasisReferences } from './basis-references.ts';
-import { DeltaLinks } from './delta-links.ts';
+import { DeltaClient } from './delta-links.ts';
 import { Patcher } from './patcher.ts';
-import type { OnGained } from './piece-pipeline.ts';
+import type { OnPieceVerified } from './piece-pipeline.ts';
 import { reuseBasis } from './reuse.ts';
 
 /** After this long without a piece, the download continues as an ordinary one. */
 const STALL_MS_MAX = 5_000;
-const NOTHING: Reused = { bytesFetched: 0, references: null };
+const NOTHING: ReuseResult = { bytesFetched: 0, references: null };
 
 interface ReuseCall {
   /** The local copy to search, if any. */
   readonly basis: BasisFile | null;
   /** Called for each newly verified piece. */
-  readonly onGained: OnGained;
+  readonly onGained: OnPieceVerified;
   readonly signal: AbortSignal;
   readonly located: LocatedFile | null;
 }
 
 type Opened = { readonly file: PieceFile; readonly verified: readonly number[] };
-export type Reused = { readonly bytesFetched: number; readonly references: BasisReferences | null };
+export type ReuseResult = { readonly bytesFetched: number; readonly references: BasisReferences | null };
 
 /**
  * Reuses the pieces that the basis has. A copy may be silently corrupt, so the content's other copies are searched for
@@ -39,14 +39,14 @@ export type Reused = { readonly bytesFetched: number; readonly references: Basis
  * @returns the bytes fetched from peers and, for a directory, the references into its basis.
  * @throws MtError DISK_FULL, PERMISSION
  */
-export async function reuseEarlier(
+export async function reuseLocalPieces(
   context: OpenContext,
   request: SwarmRequest,
   { file, verified: before }: Opened,
   call: ReuseCall,
-): Promise<Reused> {
+): Promise<ReuseResult> {
   const verified = [...before];
-  const onGained: OnGained = (piece, slot, done) => {
+  const onGained: OnPieceVerified = (piece, slot, done) => {
     verified.push(piece);
     call.onGained(piece, slot, done);
   };
@@ -70,7 +70,7 @@ async function reuseOne(
   request: SwarmRequest,
   { file, verified }: Opened,
   { basis: share, isFirst, onGained, signal, located }: ReuseCall & { basis: BasisFile; isFirst: boolean },
-): Promise<Reused> {
+): Promise<ReuseResult> {
   const { manifest, manifestHash } = file.content;
   const old = await Basis.open(share);
   if (!old) return NOTHING;
@@ -78,13 +78,13 @@ async function reuseOne(
   const willBeRemoved = share.path === request.destination;
   const wanted = { file: request.versionRef, manifest, manifestHash, peer: request.peer };
   // Peers are dialled while the basis is searched.
-  const links = new DeltaLinks(context, wanted, located);
-  const giveUp = () => links.giveUp();
+  const deltaClient = new DeltaClient(context, wanted, located);
+  const giveUp = () => deltaClient.abort();
   // What a damaged copy lacks may be in the next copy, so do not wait for a peer if none is listed.
   const isAlone = located !== null && !hasPeers(located, context.ports.identity);
   if (isAlone && Buffer.compare(share.manifest, request.manifest) === 0) giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
-  const patcher = new Patcher({ links, old, file, disk, pool, signal });
+  const patcher = new Patcher({ deltaClient, old, file, disk, pool, signal });
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
     const probe = { ...wanted, pieces, partPath: request.partPath, signal, onStall: () => {} };
@@ -104,18 +104,18 @@ async function reuseOne(
     if (references) await file.useReferences(references);
     const oldManifest = decodeManifest(share.manifest);
     await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
-    return { bytesFetched: bytesFetched + links.bytesFetched, references };
+    return { bytesFetched: bytesFetched + deltaClient.bytesFetched, references };
   } catch (error) {
     throw fileError(error, request.partPath);
   } finally {
     signal.removeEventListener('abort', giveUp);
-    links.close();
+    deltaClient.close();
     if (!references) await old.close();
   }
 }
 
 /** Returns the best local copy of the wanted content itself. */
-export async function findSame({ copies }: PeerPorts, target: Target): Promise<BasisFile | null> {
+export async function findIdenticalCopy({ copies }: PeerPorts, target: FetchTarget): Promise<BasisFile | null> {
   const { value: copy } = await copies.sources(target).next();
   return copy ? { ...copy, manifest: target.manifest } : null;
 }

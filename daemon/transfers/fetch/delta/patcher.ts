@@ -5,19 +5,19 @@ import {
   DELTA_PIECE_SIZE_MAX,
   decodeSignatures,
   findChunk,
-  isChunk,
-  isPlain,
+  matchesChunk,
+  isRepeatedByte,
 } from '../../../../codec/content/chunk-signatures.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
-import type { Parts } from '../../../network/peer/connection/link-messages.ts';
-import type { Run } from '../../../pieces/guesses.ts';
+import type { PieceRanges } from '../../../network/peer/connection/link-messages.ts';
+import type { BasisRun } from '../../../pieces/guesses.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { SlotPool } from '../../../storage/disk/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
-import type { DeltaLinks } from './delta-links.ts';
-import { canPass, type OnGained, takeSlot } from './piece-pipeline.ts';
+import type { DeltaClient } from './delta-links.ts';
+import { piecesFitSlot, type OnPieceVerified, takeSlot } from './piece-pipeline.ts';
 
 /** Limits on the pieces in flight and their bytes. */
 const PIECES_AT_ONCE_MAX = 16;
@@ -31,8 +31,8 @@ const FAR_SEARCHES_MAX = 4;
 /** In a directory, the files within one piece may have shifted by different amounts. */
 const SHIFTS_MAX = 32;
 
-export interface PatcherParts {
-  readonly links: DeltaLinks;
+export interface PatcherDeps {
+  readonly deltaClient: DeltaClient;
   readonly old: Basis;
   readonly file: PieceFile;
   readonly disk: PieceDisk;
@@ -50,19 +50,19 @@ interface Window {
 }
 
 export class Patcher {
-  readonly #parts: PatcherParts;
+  readonly #deps: PatcherDeps;
   #farSearches = 0;
   /** Piece-sized buffers for received ranges. */
   readonly #spare: Buffer[] = [];
 
-  constructor(parts: PatcherParts) {
-    this.#parts = parts;
+  constructor(deps: PatcherDeps) {
+    this.#deps = deps;
   }
 
   /** Reports whether a peer supports delta transfer. */
   async isReady(): Promise<boolean> {
-    const { links, file } = this.#parts;
-    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && (await links.isReady());
+    const { deltaClient, file } = this.#deps;
+    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && (await deltaClient.isReady());
   }
 
   /**
@@ -71,19 +71,19 @@ export class Patcher {
    * @param onGained called for each rebuilt piece. The basis has almost nothing of the others.
    * @returns the rebuilt pieces.
    */
-  async patch(pieces: readonly number[], runs: readonly Run[], onGained: OnGained): Promise<number[]> {
+  async patch(pieces: readonly number[], runs: readonly BasisRun[], onGained: OnPieceVerified): Promise<number[]> {
     this.#farSearches = FAR_SEARCHES_MAX;
     return await this.#makeAll(pieces, (piece, into) => this.#patch(piece, runs, into), onGained);
   }
 
   /** Like `patch`, for a few pieces that are entirely new. */
-  async fetch(pieces: readonly number[], onGained: OnGained): Promise<void> {
+  async fetch(pieces: readonly number[], onGained: OnPieceVerified): Promise<void> {
     await this.#makeAll(pieces, (piece, into) => this.#receive(piece, into, [[0, into.length]]), onGained);
   }
 
-  async #makeAll(pieces: readonly number[], make: Make, onGained: OnGained): Promise<number[]> {
-    const { file, signal } = this.#parts;
-    const keep = canPass(file) ? this.#keepSmall : this.#keepLarge;
+  async #makeAll(pieces: readonly number[], make: Make, onGained: OnPieceVerified): Promise<number[]> {
+    const { file, signal } = this.#deps;
+    const keep = piecesFitSlot(file) ? this.#keepSmall : this.#keepLarge;
     const made: number[] = [];
     const concurrency = Math.min(PIECES_AT_ONCE_MAX, Math.floor(BYTES_AT_ONCE / file.content.manifest.pieceSize));
     // Larger pieces are left to the ordinary transfer.
@@ -95,23 +95,23 @@ export class Patcher {
   }
 
   /** Builds the piece in a slot, which the whole-file hash reads too. @returns whether it is right. */
-  readonly #keepSmall = async (piece: number, make: Make, onGained: OnGained): Promise<boolean> => {
-    const { file, disk, pool } = this.#parts;
-    const { size } = file.place(piece);
+  readonly #keepSmall = async (piece: number, make: Make, onGained: OnPieceVerified): Promise<boolean> => {
+    const { file, disk, pool } = this.#deps;
+    const { size } = file.locate(piece);
     const slot = await takeSlot(pool, size);
     let isRight = false;
     try {
       isRight = (await make(piece, slot.bytes.subarray(0, size))) && (await writePiece(file, disk, piece, slot));
     } finally {
-      if (!isRight) pool.give(slot);
+      if (!isRight) pool.release(slot);
     }
-    if (isRight) onGained(piece, slot, () => pool.give(slot));
+    if (isRight) onGained(piece, slot, () => pool.release(slot));
     return isRight;
   };
 
-  readonly #keepLarge = async (piece: number, make: Make, onGained: OnGained): Promise<boolean> => {
-    const { file, disk } = this.#parts;
-    const { position, size } = file.place(piece);
+  readonly #keepLarge = async (piece: number, make: Make, onGained: OnPieceVerified): Promise<boolean> => {
+    const { file, disk } = this.#deps;
+    const { position, size } = file.locate(piece);
     const into = Buffer.allocUnsafe(size);
     if (!(await make(piece, into))) return false;
     await file.writeAll(into, position);
@@ -120,13 +120,13 @@ export class Patcher {
     return isRight;
   };
 
-  async #patch(piece: number, runs: readonly Run[], into: Buffer): Promise<boolean> {
-    const { links, file } = this.#parts;
-    const { position, size } = file.place(piece);
-    const signatures = await links.describe(piece);
+  async #patch(piece: number, runs: readonly BasisRun[], into: Buffer): Promise<boolean> {
+    const { deltaClient, file } = this.#deps;
+    const { position, size } = file.locate(piece);
+    const signatures = await deltaClient.requestSignatures(piece);
     const chunks = signatures && decodeSignatures(signatures, size, file.content.manifest.pieceSize);
     if (!chunks) return false;
-    const bytesOf = (parts: Parts) => parts.reduce((sum, [, count]) => sum + count, 0);
+    const bytesOf = (deps: PieceRanges) => deps.reduce((sum, [, count]) => sum + count, 0);
     let missing = await this.#takeKnown(chunks, into, { position, shifts: shiftsIn(runs, position, size) });
     if (bytesOf(missing) === size) {
       const far = await this.#searchFar(chunks[chunks.length >> 1]!, position);
@@ -140,23 +140,23 @@ export class Patcher {
    * Fetches byte ranges of a piece through a private buffer, so that late data from a peer that timed out cannot
    * overwrite another piece.
    */
-  async #receive(piece: number, into: Buffer, parts: Parts): Promise<boolean> {
-    const { links, file } = this.#parts;
+  async #receive(piece: number, into: Buffer, deps: PieceRanges): Promise<boolean> {
+    const { deltaClient, file } = this.#deps;
     const received = this.#spare.pop() ?? Buffer.allocUnsafe(file.content.manifest.pieceSize);
-    if (!(await links.receive(piece, received.subarray(0, into.length), parts))) return false;
-    for (const [offset, size] of parts) received.copy(into, offset, offset, offset + size);
+    if (!(await deltaClient.receive(piece, received.subarray(0, into.length), deps))) return false;
+    for (const [offset, size] of deps) received.copy(into, offset, offset, offset + size);
     this.#spare.push(received);
     return true;
   }
 
   /** Searches the whole basis, and returns the shift. */
   async #searchFar(chunk: Chunk, position: number): Promise<number | null> {
-    const { old, signal } = this.#parts;
-    if (this.#farSearches-- <= 0 || isPlain(chunk.mark)) return null;
+    const { old, signal } = this.#deps;
+    if (this.#farSearches-- <= 0 || isRepeatedByte(chunk.prefix)) return null;
     const at = position + chunk.offset;
-    const found = await old.find(chunk.mark, at, signal);
+    const found = await old.find(chunk.prefix, at, signal);
     const bytes = Buffer.allocUnsafe(chunk.size);
-    return found !== null && (await old.read(bytes, found)) && isChunk(bytes, chunk) ? found - at : null;
+    return found !== null && (await old.read(bytes, found)) && matchesChunk(bytes, chunk) ? found - at : null;
   }
 
   /** Copies the chunks that the basis has. @returns the rest. */
@@ -164,8 +164,8 @@ export class Patcher {
     chunks: readonly Chunk[],
     into: Buffer,
     { position, shifts }: { position: number; shifts: readonly number[] },
-  ): Promise<Parts> {
-    const { old } = this.#parts;
+  ): Promise<PieceRanges> {
+    const { old } = this.#deps;
     // Usually all but a few chunks have this shift, so one read puts them in place.
     const likely = shifts[0]!;
     const window = await this.#read(position + likely, into);
@@ -216,7 +216,7 @@ export class Patcher {
   async #findShift(chunk: Chunk, at: number, shifts: readonly number[], window: Window): Promise<number | null> {
     for (const shift of new Set(shifts)) {
       const bytes = await this.#bytesAt(at + shift, chunk.size, window);
-      if (bytes && isChunk(bytes, chunk)) return shift;
+      if (bytes && matchesChunk(bytes, chunk)) return shift;
     }
     return null;
   }
@@ -227,12 +227,12 @@ export class Patcher {
       return bytes.subarray(position - from, position - from + size);
     }
     const other = Buffer.allocUnsafe(size);
-    return (await this.#parts.old.read(other, position)) ? other : null;
+    return (await this.#deps.old.read(other, position)) ? other : null;
   }
 
   /** Reads this range of the basis to its offset in `into`. */
   async #read(position: number, into: Buffer): Promise<Window> {
-    const { old } = this.#parts;
+    const { old } = this.#deps;
     const from = Math.min(old.sizeBytes, Math.max(0, position));
     const end = Math.max(from, Math.min(old.sizeBytes, position + into.length));
     const bytes = into.subarray(from - position, end - position);
@@ -247,7 +247,7 @@ function search(chunk: Chunk, at: number, { from, bytes }: Window): number | nul
 }
 
 /** Returns the candidate shifts for this range; at least one. */
-function shiftsIn(runs: readonly Run[], position: number, size: number): number[] {
+function shiftsIn(runs: readonly BasisRun[], position: number, size: number): number[] {
   const shifts = new Set<number>();
   for (const run of runs) {
     if (run.at >= position + size || shifts.size >= SHIFTS_MAX) break;

@@ -13,33 +13,33 @@ const PIECES_AT_ONCE = 3;
 const BEHIND_MAX = SLOTS_HELD_MAX - PIECES_AT_ONCE;
 
 /** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
-export type OnGained = (piece: number, slot: Slot | null, done: () => void) => void;
+export type OnPieceVerified = (piece: number, slot: Slot | null, done: () => void) => void;
 
-export interface Passage {
+export interface PiecePipeline {
   readonly pool: SlotPool;
   readonly file: PieceFile;
   /** Fills the slot with a candidate for the piece. @returns false: it cannot be read. */
   readonly read: (guess: Guess, into: Uint8Array) => Promise<boolean>;
   /** Verifies the candidate, and keeps it if it matches. */
   readonly check: (guess: Guess, slot: Slot) => Promise<boolean>;
-  readonly onGained: OnGained;
+  readonly onGained: OnPieceVerified;
   readonly signal: AbortSignal;
 }
 
 /** Reports whether the pieces fit into a slot. */
-export function canPass({ content }: PieceFile): boolean {
+export function piecesFitSlot({ content }: PieceFile): boolean {
   return content.manifest.pieceSize <= SLOT_SIZE_MAX;
 }
 
-export async function passPieces(guesses: readonly Guess[], passage: Passage): Promise<void> {
-  const { pool, file, read, check, onGained, signal } = passage;
+export async function runPiecePipeline(guesses: readonly Guess[], pipeline: PiecePipeline): Promise<void> {
+  const { pool, file, read, check, onGained, signal } = pipeline;
   const held = new Set<Promise<void>>();
   let last: Promise<void> = Promise.resolve();
-  const tell = (piece: number, slot: Slot) => {
+  const report = (piece: number, slot: Slot) => {
     const { promise, resolve } = Promise.withResolvers<void>();
     held.add(promise);
     onGained(piece, slot, () => {
-      pool.give(slot);
+      pool.release(slot);
       held.delete(promise);
       resolve();
     });
@@ -49,16 +49,16 @@ export async function passPieces(guesses: readonly Guess[], passage: Passage): P
     const before = last;
     const ended = Promise.withResolvers<void>();
     last = ended.promise;
-    const { size } = file.place(guess.piece);
+    const { size } = file.locate(guess.piece);
     const slot = await takeSlot(pool, size);
     try {
       const isRight = (await read(guess, slot.bytes.subarray(0, size))) && (await check(guess, slot));
       // Report in file order, which the whole-file hash needs.
       await before;
-      if (isRight) tell(guess.piece, slot);
-      else pool.give(slot);
+      if (isRight) report(guess.piece, slot);
+      else pool.release(slot);
     } catch (error) {
-      pool.give(slot);
+      pool.release(slot);
       throw error;
     } finally {
       ended.resolve();

@@ -14,8 +14,8 @@ import {
   type ListedFile,
   type PieceList,
   probesIn,
-  type Run,
-  stretchesOf,
+  type BasisRun,
+  pieceRangesOf,
 } from '../../../pieces/guesses.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
@@ -24,7 +24,7 @@ import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
 import type { BasisReferences } from './basis-references.ts';
 import type { Patcher } from './patcher.ts';
-import { canPass, type OnGained, passPieces } from './piece-pipeline.ts';
+import { piecesFitSlot, type OnPieceVerified, runPiecePipeline } from './piece-pipeline.ts';
 
 const MIB = 1024 * 1024;
 /** The most bytes that are copied before they are hashed together. */
@@ -40,10 +40,10 @@ const REST_BYTES_MAX = 2 * MIB;
 /** After this many rounds without a match, the rest counts as new. */
 const DRY_ROUNDS_MAX = 2;
 /** The length of a search pattern, and its distance from the piece's end when the bytes at the end are new. */
-const MARK_BYTES = 256;
-const MARK_DISTANCES = [0, 4 * 1024, 32 * 1024] as const;
+const PATTERN_BYTES = 256;
+const PATTERN_DISTANCES = [0, 4 * 1024, 32 * 1024] as const;
 
-export interface ReuseParts {
+export interface ReuseDeps {
   readonly old: Basis;
   /** For directories, whose pieces are referenced instead of copied. */
   readonly references: BasisReferences | null;
@@ -57,37 +57,37 @@ export interface ReuseParts {
   /** Rebuilds pieces from the basis and a delta. */
   readonly patcher: Patcher;
   /** Called for each newly verified piece, whether copied, referenced or fetched. */
-  readonly onGained: OnGained;
+  readonly onGained: OnPieceVerified;
   readonly pool: SlotPool;
   readonly signal: AbortSignal;
 }
 
-export async function reuseBasis(parts: ReuseParts): Promise<void> {
-  await new Reuse(parts).run();
+export async function reuseBasis(deps: ReuseDeps): Promise<void> {
+  await new Reuse(deps).run();
 }
 
 class Reuse {
-  readonly #parts: ReuseParts;
+  readonly #deps: ReuseDeps;
   readonly #missing: Set<number>;
   /** Pieces that are being copied by hash. */
   readonly #coming = new Set<number>();
   /** The pieces that hold a directory's tree document, which is read from the part file. */
   readonly #listPieces: number;
   /** Where a directory's files may be in the basis. */
-  #runs: readonly Run[] = [];
+  #runs: readonly BasisRun[] = [];
   /** Pieces whose chunk signatures were requested. */
-  readonly #asked = new Set<number>();
+  readonly #requested = new Set<number>();
 
-  constructor(parts: ReuseParts) {
-    this.#parts = parts;
-    const { pieceCount, pieceSize, treeSize = 0 } = parts.file.content.manifest;
+  constructor(deps: ReuseDeps) {
+    this.#deps = deps;
+    const { pieceCount, pieceSize, treeSize = 0 } = deps.file.content.manifest;
     this.#listPieces = Math.ceil(treeSize / pieceSize);
     this.#missing = new Set(Array.from({ length: pieceCount }, (_, piece) => piece));
-    for (const piece of parts.verified) this.#missing.delete(piece);
+    for (const piece of deps.verified) this.#missing.delete(piece);
   }
 
   async run(): Promise<void> {
-    const { old, oldManifest, file, patcher } = this.#parts;
+    const { old, oldManifest, file, patcher } = this.#deps;
     const same = guessByHash(listOf(file.content.manifest), listOf(oldManifest));
     if (old.tree && this.#listPieces > 0) await this.#takeListed(same);
     // Concurrently, so that changed pieces are there when the whole-file hash reaches them and nothing is read twice.
@@ -102,7 +102,7 @@ class Reuse {
    * first. The rest is taken in order, since pieces after a gap are read again for the whole-file hash.
    */
   async #takeListed(same: readonly Guess[]): Promise<void> {
-    const { old, file, fetch, patcher } = this.#parts;
+    const { old, file, fetch, patcher } = this.#deps;
     const missing = () => this.#sorted().filter((piece) => piece < this.#listPieces);
     await this.#take(same.filter(({ piece }) => piece < this.#listPieces));
     const isPatching = missing().length > 0 && (await patcher.isReady());
@@ -118,7 +118,7 @@ class Reuse {
     const byHash = new Map(same.map(({ piece, runs }) => [piece, runs]));
     const [guesses, gaps]: [Guess[], number[]] = [[], []];
     for (const piece of this.#sorted()) {
-      const { position, size } = file.place(piece);
+      const { position, size } = file.locate(piece);
       const runs = cutRuns(this.#runs, position, size) ?? byHash.get(piece);
       if (runs) guesses.push({ piece, runs });
       else gaps.push(piece);
@@ -133,7 +133,7 @@ class Reuse {
   }
 
   async #patchMeanwhile(): Promise<void> {
-    if (this.#sorted().length > 0 && (await this.#parts.patcher.isReady())) await this.#patchRest();
+    if (this.#sorted().length > 0 && (await this.#deps.patcher.isReady())) await this.#patchRest();
   }
 
   #isLeft(piece: number): boolean {
@@ -146,23 +146,23 @@ class Reuse {
 
   /** Patches changed pieces. The position of their ends in the basis also locates shifted ones. */
   async #patchRest(): Promise<void> {
-    const { patcher, file, old, signal } = this.#parts;
-    const isDue = (piece: number) => !this.#asked.has(piece) && file.place(piece).position < old.sizeBytes;
+    const { patcher, file, old, signal } = this.#deps;
+    const isDue = (piece: number) => !this.#requested.has(piece) && file.locate(piece).position < old.sizeBytes;
     for (let [each, dry] = [PATCHED_FIRST, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each *= 2) {
-      const probes = probesIn(stretchesOf(this.#sorted().filter(isDue), 1), each);
+      const probes = probesIn(pieceRangesOf(this.#sorted().filter(isDue), 1), each);
       if (probes.length === 0) break;
       const made = await this.#patch(probes);
       for (const probe of made) await this.#followBoth(probe);
       dry = made.length > 0 ? 0 : dry + 1;
     }
     const rest = this.#sorted();
-    const bytes = rest.reduce((sum, piece) => sum + file.place(piece).size, 0);
+    const bytes = rest.reduce((sum, piece) => sum + file.locate(piece).size, 0);
     if (bytes <= REST_BYTES_MAX) await patcher.fetch(rest, this.#onGained);
   }
 
   async #patch(pieces: readonly number[]): Promise<number[]> {
-    for (const piece of pieces) this.#asked.add(piece);
-    return await this.#parts.patcher.patch(pieces, this.#runs, this.#onGained);
+    for (const piece of pieces) this.#requested.add(piece);
+    return await this.#deps.patcher.patch(pieces, this.#runs, this.#onGained);
   }
 
   async #followBoth(probe: number): Promise<number> {
@@ -171,9 +171,9 @@ class Reuse {
 
   /** Locates shifted data by fetching whole probe pieces, for peers without delta transfer. */
   async #followMoves(): Promise<void> {
-    const { fetch, signal } = this.#parts;
+    const { fetch, signal } = this.#deps;
     for (let [each, dry] = [1, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each = Math.min(2 * each, PROBES_MAX)) {
-      const stretches = stretchesOf(this.#sorted(), STRETCH_MIN);
+      const stretches = pieceRangesOf(this.#sorted(), STRETCH_MIN);
       if (stretches.length === 0) return;
       const probes = probesIn(stretches, each);
       if (!(await fetch(probes))) return;
@@ -190,16 +190,16 @@ class Reuse {
    */
   async #follow(probe: number, direction: 1 | -1): Promise<number> {
     if (!this.#isLeft(probe + direction)) return 0;
-    const { file } = this.#parts;
+    const { file } = this.#deps;
     const shift = await this.#shiftOf(probe, direction);
     // That position was already tried by hash.
-    if (shift === null || this.#isToldByHash(shift)) return 0;
+    if (shift === null || this.#wasTriedByHash(shift)) return 0;
     let taken = 0;
     let batch = 1;
     for (let next = probe + direction; this.#isLeft(next); batch *= 2) {
       const guesses: Guess[] = [];
       for (; guesses.length < batch && this.#isLeft(next); next += direction) {
-        const { position: at, size } = file.place(next);
+        const { position: at, size } = file.locate(next);
         guesses.push({ piece: next, runs: [{ at, from: at + shift, size }] });
       }
       const right = await this.#take(guesses);
@@ -209,9 +209,9 @@ class Reuse {
     return taken;
   }
 
-  #isToldByHash(shift: number): boolean {
-    const { pieceSize } = this.#parts.file.content.manifest;
-    return pieceSize === this.#parts.oldManifest.pieceSize && shift % pieceSize === 0;
+  #wasTriedByHash(shift: number): boolean {
+    const { pieceSize } = this.#deps.file.content.manifest;
+    return pieceSize === this.#deps.oldManifest.pieceSize && shift % pieceSize === 0;
   }
 
   /**
@@ -219,16 +219,16 @@ class Reuse {
    * found there.
    */
   async #shiftOf(piece: number, direction: 1 | -1): Promise<number | null> {
-    const { file, old, signal } = this.#parts;
-    const { position, size } = file.place(piece);
-    for (const distance of MARK_DISTANCES) {
-      if (distance + MARK_BYTES > size) return null;
-      const at = direction === 1 ? position + size - distance - MARK_BYTES : position + distance;
-      const mark = Buffer.alloc(MARK_BYTES);
-      await file.readAll(mark, at);
+    const { file, old, signal } = this.#deps;
+    const { position, size } = file.locate(piece);
+    for (const distance of PATTERN_DISTANCES) {
+      if (distance + PATTERN_BYTES > size) return null;
+      const at = direction === 1 ? position + size - distance - PATTERN_BYTES : position + distance;
+      const pattern = Buffer.alloc(PATTERN_BYTES);
+      await file.readAll(pattern, at);
       // A run of one byte value would match anywhere.
-      if (mark.every((byte) => byte === mark[0])) continue;
-      const found = await old.find(mark, at, signal);
+      if (pattern.every((byte) => byte === pattern[0])) continue;
+      const found = await old.find(pattern, at, signal);
       if (found !== null) return found - at;
     }
     return null;
@@ -236,7 +236,7 @@ class Reuse {
 
   /** Verifies the guesses and keeps the pieces that match. @returns how many. */
   async #take(guesses: readonly Guess[]): Promise<number> {
-    const { references, pool, signal } = this.#parts;
+    const { references, pool, signal } = this.#deps;
     const due = guesses.filter(({ piece }) => this.#missing.has(piece));
     const isReferenced = ({ piece }: Guess) => references !== null && piece >= this.#listPieces;
     await this.#copyAll(due.filter((guess) => !isReferenced(guess)));
@@ -245,14 +245,14 @@ class Reuse {
   }
 
   async #copyAll(guesses: readonly Guess[]): Promise<void> {
-    const { file, disk, old, pool, signal } = this.#parts;
-    if (canPass(file)) {
-      return await passPieces(guesses, {
+    const { file, disk, old, pool, signal } = this.#deps;
+    if (piecesFitSlot(file)) {
+      return await runPiecePipeline(guesses, {
         pool,
         file,
         signal,
         onGained: this.#onGained,
-        read: ({ piece, runs }, into) => old.readRuns(runs, into, file.place(piece).position),
+        read: ({ piece, runs }, into) => old.readRuns(runs, into, file.locate(piece).position),
         check: ({ piece }, slot) => writePiece(file, disk, piece, slot),
       });
     }
@@ -265,14 +265,14 @@ class Reuse {
       if (signal.aborted) break;
       if (!(await this.#copy(runs))) continue;
       batch.push(piece);
-      bytes += file.place(piece).size;
+      bytes += file.locate(piece).size;
       if (bytes >= BATCH_BYTES_MAX) await check();
     }
     await check();
   }
 
-  async #copy(runs: readonly Run[]): Promise<boolean> {
-    const { file, old } = this.#parts;
+  async #copy(runs: readonly BasisRun[]): Promise<boolean> {
+    const { file, old } = this.#deps;
     for (const { at, from, size } of runs) {
       const buffer = Buffer.allocUnsafe(Math.min(size, 4 * MIB));
       for (let done = 0; done < size; done += buffer.length) {
@@ -284,8 +284,8 @@ class Reuse {
     return true;
   }
 
-  readonly #onGained: OnGained = (piece, slot, done) => {
-    if (this.#missing.delete(piece)) this.#parts.onGained(piece, slot, done);
+  readonly #onGained: OnPieceVerified = (piece, slot, done) => {
+    if (this.#missing.delete(piece)) this.#deps.onGained(piece, slot, done);
     else done();
   };
 

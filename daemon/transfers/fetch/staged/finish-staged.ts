@@ -10,12 +10,12 @@ import { syncDirectory } from '../../../../codec/system/files/durable.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../../storage/disk/unpack.ts';
-import type { Target } from '../context.ts';
-import { wasReplaced } from '../directory.ts';
+import type { FetchTarget } from '../context.ts';
+import { replacedError } from '../directory.ts';
 import { checkPieces } from '../part-file.ts';
 import { findSpaceProblem } from '../space.ts';
 import type { OpenDownload } from '../swarm/open-download.ts';
-import { blamingPublisher, packedOf } from '../swarm/packed-tree.ts';
+import { blamingPublisher, packedTreeOf } from '../swarm/packed-tree.ts';
 import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
 
 /**
@@ -30,13 +30,13 @@ export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk
 }
 
 /** Flushes and closes the download, and durably renames its part file to the destination. */
-export async function finishFile({ destination, partPath }: Target, open: OpenDownload): Promise<void> {
+export async function finishFile({ destination, partPath }: FetchTarget, open: OpenDownload): Promise<void> {
   const { ino } = await open.file.stat();
   await open.file.sync();
   await open.close();
   await inStaging(dirname(destination), async (place) => {
     const part = place.at(basename(partPath));
-    if ((await lstat(part, { bigint: true })).ino !== ino) throw wasReplaced(partPath);
+    if ((await lstat(part, { bigint: true })).ino !== ino) throw replacedError(partPath);
     await rename(part, place.at(basename(destination)));
     await syncDirectory(place.root);
   });
@@ -48,17 +48,17 @@ export async function finishFile({ destination, partPath }: Target, open: OpenDo
  * @returns its tree index.
  * @throws the signal's reason; BasisChanged if the basis changed meanwhile.
  */
-export async function finishDirectory(target: Target, open: OpenDownload, signal: AbortSignal): Promise<Uint8Array> {
+export async function finishDirectory(target: FetchTarget, open: OpenDownload, signal: AbortSignal): Promise<Uint8Array> {
   const name = basename(target.destination);
-  const requireRoom = async (bytes: number) => {
+  const requireSpace = async (bytes: number) => {
     const problem = await findSpaceProblem(target.partPath, bytes);
     if (problem) throw problem;
   };
   return await inStaging(dirname(target.destination), async (parent) => {
     const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
-    const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireRoom };
+    const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireSpace };
     const unpacked = await blamingPublisher(target, () =>
-      unpackTree(packedOf(target, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
+      unpackTree(packedTreeOf(target, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
     );
     if (!unpacked) throw signal.reason;
     const root = await parent.enter(staging.name);

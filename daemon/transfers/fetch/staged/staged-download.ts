@@ -12,13 +12,13 @@ import type { LocatedFile } from '../../../network/flow/ports.ts';
 import { BasisChanged } from '../../../storage/disk/referenced-content.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
-import { findSame } from '../delta/delta-transfer.ts';
+import { findIdenticalCopy } from '../delta/delta-transfer.ts';
 import { hasPeers, locate } from '../locating.ts';
 import { NoSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
-import { isDirectory, roomToFinish } from '../swarm/packed-tree.ts';
+import { isDirectory, spaceToUnpack } from '../swarm/packed-tree.ts';
 import type { PieceMap } from '../swarm/piece-map.ts';
 import { storedBytesOf } from '../swarm/zero-pieces.ts';
 import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
@@ -170,14 +170,14 @@ export class StagedDownload {
     const { ports } = this.#context;
     const isAlone = !hasPeers(located, ports.identity);
     // A similar content is useful only with a peer.
-    const basis = (await findSame(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
+    const basis = (await findIdenticalCopy(ports, wanted)) ?? (isAlone ? null : await this.#findSimilar());
     const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(wanted.destination));
     if (isHopeless) throw new NoSeeders(wanted.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.inherit(wanted.destination, this.request.predecessors ?? [], manifest);
     if (this.request.claimSpace) {
       const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(wanted.destination));
-      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(wanted, null));
+      this.request.claimSpace(Math.max(0, missingBytes) + spaceToUnpack(wanted, null));
     }
     await this.#files.prepare(wanted.destination, manifest);
     const open = await OpenDownload.open(this.#context, wanted, manifest, this.#events(), { signal, located, basis });
@@ -205,8 +205,8 @@ export class StagedDownload {
 
   /** Runs the transfer until every piece is verified. */
   async #transfer(wanted: SwarmRequest, open: OpenDownload, located: LocatedFile): Promise<void> {
-    const missingBytes = await open.bytesToCome();
-    const problem = await findSpaceProblem(wanted.partPath, missingBytes + roomToFinish(wanted, null));
+    const missingBytes = await open.unallocatedBytes();
+    const problem = await findSpaceProblem(wanted.partPath, missingBytes + spaceToUnpack(wanted, null));
     if (problem) throw problem;
     let fresh: LocatedFile | null = located;
     let sourcelessMs = 0;
@@ -237,7 +237,7 @@ export class StagedDownload {
       onFound: (bytesVerified) => {
         this.#bytesFound = bytesVerified;
       },
-      onList: () => this.#wake(),
+      onTreeDocument: () => this.#wake(),
       onWhole: () => this.#wake(),
       onDiskError: (error) => this.stop(error),
       onReplaced: () => {},

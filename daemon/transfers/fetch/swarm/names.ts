@@ -24,7 +24,7 @@ type Siblings = readonly string[];
  * @param paths of files and directories below it, joined by `/`.
  * @throws MtError INVALID_NAME with the first rejected name; PERMISSION, DISK_FULL … if nothing can be tested.
  */
-export async function requireNames(directory: DirectoryHandle, owner: string, paths: readonly string[]): Promise<void> {
+export async function requireSupportedNames(directory: DirectoryHandle, owner: string, paths: readonly string[]): Promise<void> {
   const refused = paths.flatMap((path) => path.split('/')).find((name) => isRefusedName(name));
   if (refused !== undefined) {
     const what = `This system cannot have a file of the name "${refused}"`;
@@ -77,9 +77,9 @@ export function trialsFor(paths: readonly string[]): Siblings[] {
     const kind = kindOf(name);
     if (kind !== null) add(kind, [name]);
     const key = path.slice(0, -name.length) + fold(name);
-    const basisFile = folded.get(key);
-    if (basisFile === undefined) folded.set(key, name);
-    else add(/^[\x20-\x7e]*$/.test(name) ? 'basisFiles' : 'basisFiles beyond ASCII', [basisFile, name]);
+    const twin = folded.get(key);
+    if (twin === undefined) folded.set(key, name);
+    else add(/^[\x20-\x7e]*$/.test(name) ? 'basisFiles' : 'basisFiles beyond ASCII', [twin, name]);
   }
   return [...kinds.values()];
 }

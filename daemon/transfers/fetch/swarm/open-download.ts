@@ -5,21 +5,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Manifest } from '../../../../codec/content/manifest.ts';
 import { isMtError, MtError, nullOn } from '../../../../codec/errors.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
-import { failAt, fileError } from '../../../base/system/disk-error.ts';
+import { rethrowAsFileError, fileError } from '../../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../../network/flow/ports.ts';
-import type { PeerLink } from '../../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../../network/peer/connection/peer-link.ts';
 import { Swarm } from '../../../network/peer/swarm/swarm.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
-import { type PieceFile, partIsGone } from '../../../storage/disk/piece-file.ts';
+import { type PieceFile, partMissingError } from '../../../storage/disk/piece-file.ts';
 import { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { OpenContext, SwarmRequest } from '../context.ts';
 import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
-import { type Reused, reuseEarlier } from '../delta/delta-transfer.ts';
-import type { OnGained } from '../delta/piece-pipeline.ts';
-import { isAt, openPartFile, restorePart } from '../part-file.ts';
+import { type ReuseResult, reuseLocalPieces } from '../delta/delta-transfer.ts';
+import type { OnPieceVerified } from '../delta/piece-pipeline.ts';
+import { isFileAt, openPartFile, restorePart } from '../part-file.ts';
 import { explainStall, type StallReason } from '../reasons.ts';
-import { joining, Sources } from '../sources.ts';
+import { swarmSinkOf, Sources } from '../sources.ts';
 import { requireListedNames } from './packed-tree.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
 import { takeZeroPieces } from './zero-pieces.ts';
@@ -39,7 +39,7 @@ export interface OpenDownloadEvents {
   /** Reports progress while the basis is searched. */
   onFound(bytesVerified: number): void;
   /** Called when a directory's tree document has arrived. */
-  onList(): void;
+  onTreeDocument(): void;
   /** Called when every piece is verified. */
   onWhole(): void;
   /** Called when a piece could not be written. */
@@ -71,7 +71,7 @@ export class OpenDownload {
   readonly #listPieces: Set<number>;
   #isListKnown = false;
   #announcing: AbortController | null = null;
-  #looking: NodeJS.Timeout | null = null;
+  #checkTimer: NodeJS.Timeout | null = null;
   readonly #fetchedBefore: number;
 
   private constructor(
@@ -83,7 +83,7 @@ export class OpenDownload {
       hash: WholeHash | null;
       verified: readonly number[];
       unhashed: readonly number[];
-      reused: Reused;
+      reused: ReuseResult;
     },
   ) {
     this.#context = context;
@@ -121,15 +121,15 @@ export class OpenDownload {
     try {
       await events.onOpened(file);
       // A directory's update hard-links its unchanged files, which needs all their pieces from the basis.
-      const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(failAt(request.partPath));
+      const zeros = basis?.tree ? [] : await takeZeroPieces(disk, part).catch(rethrowAsFileError(request.partPath));
       const verified = part.verified.concat(zeros);
       // The hash runs while the basis is searched.
       const hash = request.kind === 'staged' ? null : new WholeHash(file, disk, verified, basis !== null);
       const gained: number[] = [];
-      let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
-      const onGained: OnGained = (piece, slot, done) => {
+      let bytesVerified = verified.reduce((sum, piece) => sum + file.locate(piece).size, 0);
+      const onGained: OnPieceVerified = (piece, slot, done) => {
         gained.push(piece);
-        bytesVerified += file.place(piece).size;
+        bytesVerified += file.locate(piece).size;
         events.onFound(bytesVerified);
         if (hash) hash.onVerified(piece, slot, done);
         else done();
@@ -137,7 +137,7 @@ export class OpenDownload {
       // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
       // download.
       if (request.kind === 'earlier') await announceOnce(context, request, signal);
-      const reused = await reuseEarlier(context, request, { file, verified }, { basis, onGained, signal, located });
+      const reused = await reuseLocalPieces(context, request, { file, verified }, { basis, onGained, signal, located });
       return new OpenDownload(context, request, events, {
         file,
         hash,
@@ -176,7 +176,7 @@ export class OpenDownload {
 
   /** Reports whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
-    return await isAt(this.#request.partPath, this.file);
+    return await isFileAt(this.#request.partPath, this.file);
   }
 
   /**
@@ -194,18 +194,18 @@ export class OpenDownload {
 
   /** Whether the first response of the trackers, or of a peer, is still pending. */
   get isConnecting(): boolean {
-    return this.#sources !== null && (!this.#sources.isAsked || this.#sources.isConnecting);
+    return this.#sources !== null && (!this.#sources.isLocated || this.#sources.isConnecting);
   }
 
   /** The peers that sent content recently, and how sources are reached; null if there is none. */
   get sourcesNow(): { readonly peers: number; readonly via: 'direct' | 'relay' | null } {
-    const links = [...this.swarm.links('download')];
-    const via = links.every(({ isRelayed }) => isRelayed) ? 'relay' : 'direct';
-    return { peers: this.swarm.sourcesWithin(MOVING_MS), via: links.length === 0 ? null : via };
+    const connections = [...this.swarm.connections('download')];
+    const via = connections.every(({ isRelayed }) => isRelayed) ? 'relay' : 'direct';
+    return { peers: this.swarm.sourcesWithin(MOVING_MS), via: connections.length === 0 ? null : via };
   }
 
   /** Returns the missing bytes for which no disk blocks are allocated yet. */
-  async bytesToCome(): Promise<number> {
+  async unallocatedBytes(): Promise<number> {
     const { size } = this.file.content.manifest;
     const { blocks } = await this.file.stat();
     const missing = size - this.swarm.stats.bytesVerified;
@@ -222,33 +222,33 @@ export class OpenDownload {
         file: this.#request.versionRef,
         manifestHash,
         onlyUser: peer,
-        ...joining(this.swarm),
-        onLink: (link: PeerLink) => this.#join(link),
+        ...swarmSinkOf(this.swarm),
+        onConnected: (connection: PeerConnection) => this.#join(connection),
         ...(kind === 'newest' && { onReplaced: (newer: LocatedFile) => this.#events.onReplaced(newer) }),
         onRefused: (error) => this.#events.onRefused(error),
       },
       located,
     );
-    this.#looking = setInterval(() => void this.#checkPartFile(), CHECK_INTERVAL_MS);
-    this.#looking.unref();
+    this.#checkTimer = setInterval(() => void this.#checkPartFile(), CHECK_INTERVAL_MS);
+    this.#checkTimer.unref();
     this.#announcing = new AbortController();
     void this.#announce(this.#announcing.signal, announceAfterMs);
   }
 
-  #join(link: PeerLink): void {
-    const { modified_at, executable = false } = link.welcome;
+  #join(connection: PeerConnection): void {
+    const { modified_at, executable = false } = connection.welcome;
     if (modified_at !== undefined) this.attributes ??= { modifiedAtMs: modified_at, isExecutable: executable };
-    this.swarm.addLink(link);
+    this.swarm.addConnection(connection);
   }
 
   /** Stops fetching, and keeps serving. */
   disconnect(): void {
-    clearInterval(this.#looking ?? undefined);
+    clearInterval(this.#checkTimer ?? undefined);
     this.#announcing?.abort();
     this.#sources?.close();
     this.#sources = null;
     this.swarm.step({ type: 'pause' });
-    for (const link of [...this.swarm.links('download')]) link.close();
+    for (const connection of [...this.swarm.connections('download')]) connection.close();
   }
 
   renewTicket(): void {
@@ -275,7 +275,7 @@ export class OpenDownload {
     for (const piece of verified) have.set(piece);
     return new Swarm({
       ...resources,
-      downLimiter: request.kind === 'staged' ? resources.keepLimiter : resources.downLimiter,
+      downLimiter: request.kind === 'staged' ? resources.backgroundLimiter : resources.downLimiter,
       file: this.file,
       have: have.toBytes(),
       hash: {
@@ -287,7 +287,7 @@ export class OpenDownload {
       },
       events: {
         onComplete: () => this.#events.onWhole(),
-        onSourceLost: (link, error) => this.#sources?.lost(link, error),
+        onSourceLost: (connection, error) => this.#sources?.onConnectionLost(connection, error),
         onDiskError: (cause) => this.#events.onDiskError(fileError(cause, request.partPath)),
         onBanned: ({ userId, fingerprint }, reason) => {
           const { groupId, fileName } = request;
@@ -297,19 +297,19 @@ export class OpenDownload {
           );
           ports.trackers.reportPeer(request, { userId, fingerprint }, reason);
         },
-        onTicket: (link, ticket) => serving.renewTicket(request, request.manifestHash, link, ticket),
+        onTicket: (connection, ticket) => serving.renewTicket(request, request.manifestHash, connection, ticket),
       },
     });
   }
 
   #noteListed(piece: number): void {
-    if (this.#listPieces.delete(piece) && this.#listPieces.size === 0) this.#events.onList();
+    if (this.#listPieces.delete(piece) && this.#listPieces.size === 0) this.#events.onTreeDocument();
   }
 
   /** Detects a deleted or moved part file before the last piece arrives. */
   async #checkPartFile(): Promise<void> {
     const { partPath } = this.#request;
-    if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partIsGone(partPath));
+    if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partMissingError(partPath));
   }
 
   async #announce(signal: AbortSignal, afterMs: number): Promise<void> {

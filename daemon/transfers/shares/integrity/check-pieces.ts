@@ -10,7 +10,7 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 const PART_SIZE = 256 * 1024;
 
 /** Called before this many bytes are read. It may wait, and throws to abort the check. */
-export type Pace = (bytes: number) => Promise<void> | void;
+export type Throttle = (bytes: number) => Promise<void> | void;
 
 export class PieceChecker {
   readonly #pool: HashPool;
@@ -23,7 +23,7 @@ export class PieceChecker {
    * Reports whether a piece matches the manifest. An unreadable (EIO) or truncated one does not.
    * @throws what `pace` throws.
    */
-  async isRight(source: HashSource, manifest: Manifest, piece: number, pace: Pace): Promise<boolean> {
+  async matches(source: HashSource, manifest: Manifest, piece: number, pace: Throttle): Promise<boolean> {
     const task = this.#pool.nextTask();
     const thread = this.#pool.threads()[0]!;
     const end = Math.min(manifest.size, (piece + 1) * manifest.pieceSize);
@@ -46,7 +46,7 @@ export class PieceChecker {
 }
 
 /** Adapts an open share to a HashSource. */
-export function sourceOf(file: PieceFile): HashSource {
+export function hashSourceOf(file: PieceFile): HashSource {
   return {
     read: (view, _at, size, position) => file.read(view.subarray(0, size), position).then(() => ({ bytesRead: size })),
   };

@@ -2,7 +2,7 @@
 // every timestamp as it was.
 import { constants, type FileHandle, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { FOR_SYNC, syncDirectory } from '../../../../codec/system/files/durable.ts';
+import { FSYNC_OPEN_FLAGS, syncDirectory } from '../../../../codec/system/files/durable.ts';
 import { conflictName } from '../../../base/system/conflict-name.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { fileError } from '../../../base/system/disk-error.ts';
@@ -67,7 +67,7 @@ async function holds(
   sizeBytes: number,
   overwritten: Overwritten,
 ): Promise<boolean> {
-  await using copy = await directory.openFile(name, FOR_SYNC).catch(() => null);
+  await using copy = await directory.openFile(name, FSYNC_OPEN_FLAGS).catch(() => null);
   if (!copy) return false;
   const stats = await copy.stat();
   if (!stats.isFile() || stats.size !== sizeBytes) return false;

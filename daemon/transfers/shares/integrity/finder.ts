@@ -10,34 +10,34 @@ import { closing } from '../../../../codec/closing.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../../../codec/content/manifest.ts';
 import { toMtError } from '../../../../codec/errors.ts';
 import { userFileKey } from '../../../../codec/ids.ts';
-import { upTo } from '../../../../codec/maps.ts';
+import { lruLimit } from '../../../../codec/maps.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
 import type { EarlierCopy } from '../../../storage/database/earlier-store.ts';
 import type { ShareRecord } from '../../../storage/database/share-store.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
-import { likelyTree, piecesOf } from '../../../storage/disk/tree/same-tree.ts';
+import { matchTreeBySizes, piecesOf } from '../../../storage/disk/tree/same-tree.ts';
 import { compareShare, findChangedFile, readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';
 import type { Shares } from '../registry.ts';
 import type { PieceChecker } from './check-pieces.ts';
 import { nearbyFiles } from './nearby-files.ts';
-import { type Candidate, isSearchDue, likeliest, type SearchState } from './search-plan.ts';
+import { type Candidate, isSearchDue, rankCandidates, type SearchState } from './search-plan.ts';
 
 /** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
-const OTHERS = upTo(10_000);
+const OTHERS = lruLimit(10_000);
 
-export interface FinderParts {
+export interface FinderDeps {
   readonly shares: Shares;
   readonly checker: PieceChecker;
   readonly hasher: FileHasher;
   readonly log: Logger;
 }
 
-export class Finder {
-  readonly #parts: FinderParts;
+export class MovedShareFinder {
+  readonly #deps: FinderDeps;
   readonly #searches = new Map<string, SearchState>();
   readonly #waiting = new Set<string>();
   /** Moved directories by their old path. Their other files are probably at the same new location. */
@@ -52,8 +52,8 @@ export class Finder {
   /** One search at a time. */
   #work: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: FinderParts) {
-    this.#parts = parts;
+  constructor(deps: FinderDeps) {
+    this.#deps = deps;
   }
 
   /** Resets a share's search backoff, once it is no longer missing. */
@@ -62,7 +62,7 @@ export class Finder {
   }
 
   /** Searches for a missing or changed share, unless that was done recently. Resolves when the search ends. */
-  async consider(record: ShareRecord, problem: 'missing' | 'changed', nowMs: number): Promise<void> {
+  async searchIfDue(record: ShareRecord, problem: 'missing' | 'changed', nowMs: number): Promise<void> {
     const key = userFileKey(record.userId, record);
     const state = this.#searches.get(key);
     // With thousands of missing files, a search may still be queued when the next one is due.
@@ -74,20 +74,20 @@ export class Finder {
     const search = this.#work.then(() => this.#search(record, problem)).finally(() => this.#waiting.delete(key));
     this.#work = search.catch((error: unknown) => {
       if (this.#closing.signal.aborted) return;
-      this.#parts.log.warn({ err: error, file: record.fileName }, 'a search for a lost file ended early');
+      this.#deps.log.warn({ err: error, file: record.fileName }, 'a search for a lost file ended early');
     });
     await this.#work;
   }
 
   /** Rehashes an earlier copy whose inode changed, and serves it again if its content is the same. */
-  async considerCopy(copy: EarlierCopy): Promise<void> {
+  async recheckCopy(copy: EarlierCopy): Promise<void> {
     if (copy.tree || this.#considered.has(copy)) return;
     this.#considered.add(copy);
     const compare = this.#work.then(async () => {
       const found = await candidateAt(copy.path);
-      const share = found && this.#parts.shares.versions.find(copy, copy.manifestHash);
+      const share = found && this.#deps.shares.versions.find(copy, copy.manifestHash);
       if (!share || !(await this.#isContent(copy, found, share.manifest))) return;
-      this.#parts.shares.versions.moved(copy, found.path, found.identity);
+      this.#deps.shares.versions.recordMove(copy, found.path, found.identity);
     });
     this.#work = compare.catch(() => {});
     await this.#work;
@@ -99,7 +99,7 @@ export class Finder {
   }
 
   async #search(record: ShareRecord, problem: 'missing' | 'changed'): Promise<void> {
-    const { shares, log } = this.#parts;
+    const { shares, log } = this.#deps;
     if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
     if (shares.folders.owns(record.groupId, record.path)) return;
     // The file was moved into a folder, or a folder has another copy.
@@ -131,7 +131,7 @@ export class Finder {
       if (record.tree && candidate.isDirectory) trees.push(candidate.path);
     }
     if (record.tree) return await this.#searchTree(record, trees);
-    for (const candidate of likeliest(inSight, { ...record, name: basename(record.path) })) {
+    for (const candidate of rankCandidates(inSight, { ...record, name: basename(record.path) })) {
       if (this.#closing.signal.aborted) return;
       if (!(await this.#isContent(record, candidate, shares.manifestOf(record)))) continue;
       this.forget(record);
@@ -166,10 +166,10 @@ export class Finder {
    * @returns null if names and sizes already rule it out.
    */
   async #isTreeAt(record: ShareRecord, path: string): Promise<boolean | null> {
-    const { shares, checker, log } = this.#parts;
+    const { shares, checker, log } = this.#deps;
     const { signal } = this.#closing;
     const encoded = shares.manifestOf(record);
-    const likely = encoded && (await likelyTree(path, readTreeIndex(record.tree!)));
+    const likely = encoded && (await matchTreeBySizes(path, readTreeIndex(record.tree!)));
     if (!likely) return null;
     const seen = hash('sha256', likely.tree);
     if (this.#otherTrees.get(path) === seen) return null;
@@ -180,7 +180,7 @@ export class Finder {
     shares.files.note(record, `${path} is being compared with what the group knows`);
     try {
       for (const piece of piecesOf(likely.others, manifest.pieceSize)) {
-        if (await checker.isRight(source, manifest, piece, () => signal.throwIfAborted())) continue;
+        if (await checker.matches(source, manifest, piece, () => signal.throwIfAborted())) continue;
         if (!(await findChangedFile(path, index))) this.#otherTrees.set(path, seen);
         return false;
       }
@@ -212,16 +212,16 @@ export class Finder {
     } catch (error) {
       if (this.#closing.signal.aborted) throw error;
       const { code } = toMtError(error);
-      this.#parts.log.debug({ code, path }, 'a file could not be compared with a lost one');
+      this.#deps.log.debug({ code, path }, 'a file could not be compared with a lost one');
       return false;
     }
   }
 
   async #compare(handle: FileHandle, manifest: Manifest, record: ShareRecord | EarlierCopy): Promise<boolean> {
     const { signal } = this.#closing;
-    if (manifest.pieceCount > 0 && !(await this.#parts.checker.isRight(handle, manifest, 0, () => {}))) return false;
+    if (manifest.pieceCount > 0 && !(await this.#deps.checker.matches(handle, manifest, 0, () => {}))) return false;
     const request = { handle, sizeBytes: record.sizeBytes, signal, onProgress: () => {} };
-    const found = manifestHash(encodeManifest(await this.#parts.hasher.hash(request)));
+    const found = manifestHash(encodeManifest(await this.#deps.hasher.hash(request)));
     return Buffer.compare(found, record.manifestHash) === 0;
   }
 }

@@ -6,7 +6,7 @@ import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
-import { failAt, fileError } from '../../../base/system/disk-error.ts';
+import { rethrowAsFileError, fileError } from '../../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
 import { readFully } from '../../../base/system/read-fully.ts';
 import type { ShareChange, ShareRecord } from '../../../storage/database/share-store.ts';
@@ -80,7 +80,7 @@ export class InPlaceWriter {
   async sync(): Promise<void> {
     const opened = this.#open;
     if (!opened?.isWritten) return;
-    await opened.handle.datasync().catch(failAt(opened.path));
+    await opened.handle.datasync().catch(rethrowAsFileError(opened.path));
     opened.isWritten = false;
   }
 
@@ -133,7 +133,7 @@ export class InPlaceWriter {
   }
 
   async #openInTree(path: string): Promise<FileHandle> {
-    const root = await DirectoryHandle.again(this.#record);
+    const root = await DirectoryHandle.reopen(this.#record);
     return await root.openFile(path, REPAIR_FLAGS).finally(() => root.close());
   }
 }

@@ -6,7 +6,7 @@ import { every, type Ticker } from '../../../base/system/ticks.ts';
 import type { ShareRecord } from '../../../storage/database/share-store.ts';
 import { statUnchanged } from '../bulk-stat.ts';
 import type { Shares } from '../registry.ts';
-import type { Finder } from './finder.ts';
+import type { MovedShareFinder } from './finder.ts';
 
 const TICK_MS = 1_000;
 /** Stats per tick: a few milliseconds. With more shares than this times ROUND_TICKS, a round takes longer. */
@@ -18,16 +18,16 @@ const COPIES_MS = 2_000;
 /** The fraction of time that checking the files of a large directory may take. */
 const CHECK_TIME_FRACTION = 1 / 20;
 
-export interface PeriodicCheckParts {
+export interface PeriodicCheckDeps {
   readonly shares: Shares;
-  readonly finder: Finder;
+  readonly finder: MovedShareFinder;
   /** Returns a lower bound on the current time, in Unix ms. */
   readonly nowMs: () => number;
   readonly log: Logger;
 }
 
 export class PeriodicCheck {
-  readonly #parts: PeriodicCheckParts;
+  readonly #deps: PeriodicCheckDeps;
   readonly #timer: Ticker;
   /** When each directory is checked next, on the clock of performance.now(). */
   readonly #restUntilMs = new WeakMap<ShareRecord, number>();
@@ -35,13 +35,13 @@ export class PeriodicCheck {
   #copiesAtMs = 0;
   #isWalking = false;
 
-  constructor(parts: PeriodicCheckParts) {
-    this.#parts = parts;
+  constructor(deps: PeriodicCheckDeps) {
+    this.#deps = deps;
     this.#timer = every(TICK_MS, () => {
       if (this.#isWalking) return;
       this.#isWalking = true;
       this.#walk()
-        .catch((error: unknown) => parts.log.error({ err: error }, 'the periodic check of shares failed'))
+        .catch((error: unknown) => deps.log.error({ err: error }, 'the periodic check of shares failed'))
         .finally(() => {
           this.#isWalking = false;
         });
@@ -53,10 +53,10 @@ export class PeriodicCheck {
   }
 
   async #walk(): Promise<void> {
-    const { shares, finder, nowMs } = this.#parts;
+    const { shares, finder, nowMs } = this.#deps;
     if (performance.now() >= this.#copiesAtMs) {
       const beganMs = performance.now();
-      for (const copy of await shares.versions.check(nowMs())) void finder.considerCopy(copy);
+      for (const copy of await shares.versions.check(nowMs())) void finder.recheckCopy(copy);
       this.#copiesAtMs = beganMs + Math.max(COPIES_MS, (performance.now() - beganMs) / CHECK_TIME_FRACTION);
     }
     const records = shares.records();
@@ -73,7 +73,7 @@ export class PeriodicCheck {
       if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
       const problem = await shares.checkFile(record);
       if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
-      if (problem) void finder.consider(record, problem, performance.now());
+      if (problem) void finder.searchIfDue(record, problem, performance.now());
       else finder.forget(record);
     }
   }

@@ -18,7 +18,7 @@ import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { notSharedHere } from '../errors.ts';
 import { damagedAmong } from '../records.ts';
 import type { Shares } from '../registry.ts';
-import { type PieceChecker, sourceOf } from './check-pieces.ts';
+import { type PieceChecker, hashSourceOf } from './check-pieces.ts';
 import { editedMeanwhile, InPlaceWriter } from './in-place-writer.ts';
 
 const CHECK_INTERVAL_MS = 5_000;
@@ -28,7 +28,7 @@ const RETRY_MS_MIN = 30_000;
 const RETRY_MS_MAX = 30 * 60_000;
 const COPY_SIZE = 1024 * 1024;
 
-export interface RepairerParts {
+export interface RepairerDeps {
   readonly shares: Shares;
   readonly checker: PieceChecker;
   readonly dataPlane: Pick<DataPlane, 'fetchPieces'>;
@@ -44,7 +44,7 @@ interface Attempts {
 }
 
 export class Repairer {
-  readonly #parts: RepairerParts;
+  readonly #deps: RepairerDeps;
   readonly #closing = new AbortController();
   readonly #attempts = new Map<string, Attempts>();
   readonly #running = new Map<string, Promise<void>>();
@@ -53,8 +53,8 @@ export class Repairer {
   /** A counter since the daemon started. */
   piecesRepaired = 0;
 
-  constructor(parts: RepairerParts) {
-    this.#parts = parts;
+  constructor(deps: RepairerDeps) {
+    this.#deps = deps;
     this.#timer = every(CHECK_INTERVAL_MS, () => this.kick());
   }
 
@@ -64,7 +64,7 @@ export class Repairer {
 
   /** Starts the repairs that are due. */
   kick(): void {
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     for (const record of damagedAmong(shares.records())) {
       const key = userFileKey(record.userId, record);
       if (this.#closing.signal.aborted || this.#running.size >= REPAIRS_MAX) return;
@@ -94,7 +94,7 @@ export class Repairer {
   }
 
   async #attempt(record: ShareRecord, key: string): Promise<void> {
-    const { shares, log } = this.#parts;
+    const { shares, log } = this.#deps;
     const about = { group: record.groupId, file: record.fileName };
     const copies: string[] = [];
     try {
@@ -123,7 +123,7 @@ export class Repairer {
    * @returns the number of repaired pieces.
    */
   async #repair(record: ShareRecord, copies: string[]): Promise<number> {
-    const { shares, dataPlane, directory } = this.#parts;
+    const { shares, dataPlane, directory } = this.#deps;
     const corrupt = shares.files.corruptPiecesOf(record);
     const encoded = shares.manifestOf(record);
     if (!corrupt || !encoded) throw notSharedHere(record);
@@ -153,7 +153,7 @@ export class Repairer {
 
   /** Overwrites the corrupt pieces with the fetched ones, unless the file has changed. */
   async #write(opened: ShareRecord, pieces: readonly number[], fetched: PieceFile, copies: string[]): Promise<number> {
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     const record = shares.record(opened);
     if (record?.userId !== opened.userId || (await shares.checkFile(record))) throw editedMeanwhile(opened.path);
     const release = shares.hold(record);
@@ -163,7 +163,7 @@ export class Repairer {
       try {
         const buffer = Buffer.alloc(COPY_SIZE);
         for (const piece of pieces) {
-          const { position, size } = fetched.place(piece);
+          const { position, size } = fetched.locate(piece);
           for (let done = 0; done < size; done += COPY_SIZE) {
             const part = buffer.subarray(0, Math.min(COPY_SIZE, size - done));
             await fetched.read(part, position + done);
@@ -188,14 +188,14 @@ export class Repairer {
 
   /** Verifies the written pieces. */
   async #noteRepaired(record: ShareRecord, manifest: Manifest, pieces: readonly number[]): Promise<number> {
-    const { shares, checker } = this.#parts;
+    const { shares, checker } = this.#deps;
     // The writes changed the file's times, so use the updated record.
     const content = { manifest, manifestHash: record.manifestHash };
     await using file = await PieceFile.openShare(record.path, content, shares.record(record) ?? record);
     if (!file) throw editedMeanwhile(record.path);
     const right: number[] = [];
-    const source = sourceOf(file);
-    for (const piece of pieces) if (await checker.isRight(source, manifest, piece, () => {})) right.push(piece);
+    const source = hashSourceOf(file);
+    for (const piece of pieces) if (await checker.matches(source, manifest, piece, () => {})) right.push(piece);
     // The scrub may have found more of them meanwhile.
     const left = shares.files.corruptPiecesOf(shares.record(record) ?? record) ?? new Bitfield(manifest.pieceCount);
     for (const piece of right) left.clear(piece);

@@ -25,8 +25,8 @@ export interface Scrubbable {
 }
 
 /** Reports whether to scrub this share now: the user requested it, or its interval has passed. */
-export function isDue(share: Scrubbable, isAsked: boolean, { intervalMs }: ScrubSettings, nowMs: number): boolean {
-  if (isAsked) return true;
+export function isDue(share: Scrubbable, isRequested: boolean, { intervalMs }: ScrubSettings, nowMs: number): boolean {
+  if (isRequested) return true;
   // A future timestamp was recorded while the clock was wrong.
   return intervalMs !== 0 && (share.scrubbedAtMs > nowMs || share.scrubbedAtMs + intervalMs <= nowMs);
 }
@@ -34,12 +34,12 @@ export function isDue(share: Scrubbable, isAsked: boolean, { intervalMs }: Scrub
 /** Returns the next shares to read: requested ones, then started ones, then the longest unread. */
 export function nextToScrub<T extends Scrubbable>(
   shares: readonly T[],
-  isAsked: (share: T) => boolean,
+  isRequested: (share: T) => boolean,
   settings: ScrubSettings,
   { nowMs, countMax }: { readonly nowMs: number; readonly countMax: number },
 ): T[] {
-  const rank = (share: T) => (isAsked(share) ? 0 : share.scrubNext > 0 ? 1 : 2);
-  const due = shares.filter((share) => isDue(share, isAsked(share), settings, nowMs));
+  const rank = (share: T) => (isRequested(share) ? 0 : share.scrubNext > 0 ? 1 : 2);
+  const due = shares.filter((share) => isDue(share, isRequested(share), settings, nowMs));
   return due.sort((a, b) => rank(a) - rank(b) || a.scrubbedAtMs - b.scrubbedAtMs).slice(0, countMax);
 }
 
@@ -47,7 +47,7 @@ export function nextToScrub<T extends Scrubbable>(
  * Returns the current scrub rate in bytes per second, or Infinity. `movingBytesPerS` is the transfer rate in both
  * directions.
  */
-export function rateNow({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
+export function currentScrubRate({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
   const most = bytesPerS === 0 ? Number.POSITIVE_INFINITY : bytesPerS;
   if (movingBytesPerS <= QUIET_BYTES_PER_S) return most;
   // Without a configured limit, the scrub takes a fraction of the transfers' rate.

@@ -8,8 +8,8 @@ import type { FileRef } from '../../../../codec/ids.ts';
 import type { Result } from '../../../../codec/wire/rpc.ts';
 import { nextTick } from '../../../base/system/ticks.ts';
 import { notSharedHere } from '../errors.ts';
-import type { Pace } from './check-pieces.ts';
-import { Pacer, rateNow, type ScrubSettings } from './scrub-plan.ts';
+import type { Throttle } from './check-pieces.ts';
+import { Pacer, currentScrubRate, type ScrubSettings } from './scrub-plan.ts';
 
 /** How often to check whether a file is due. */
 const POLL_MS = 1_000;
@@ -17,15 +17,15 @@ const POLL_MS = 1_000;
 export const CURSOR_MS = 30_000;
 
 export type ScrubStatus = Result<ControlApi, 'scrub_status'>;
-export type Damage = Pick<ScrubStatus, 'pieces_damaged' | 'pieces_repaired' | 'repairing'>;
+export type DamageCounters = Pick<ScrubStatus, 'pieces_damaged' | 'pieces_repaired' | 'repairing'>;
 
 export interface ScrubCall {
-  readonly pace: Pace;
+  readonly pace: Throttle;
   readonly signal: AbortSignal;
   readonly onProgress: (bytesDone: number, size: number) => void;
 }
 
-export interface Scrubbed {
+export interface ScrubResult {
   readonly pieces: number;
   readonly damaged: number;
 }
@@ -42,15 +42,15 @@ export interface ScrubSource {
    * @returns null if the source has no file of that name.
    * @throws MtError PATH_NOT_FOUND, INTEGRITY if the file was edited.
    */
-  scrubNow(file: FileRef, call: ScrubCall): Promise<Scrubbed | null>;
+  scrubNow(file: FileRef, call: ScrubCall): Promise<ScrubResult | null>;
   /** Makes all its files due. */
-  askForAll(): void;
+  requestFullScrub(): void;
   rows(): ScrubStatus['shares'] | Promise<ScrubStatus['shares']>;
   /** Returns the damage counters since the daemon started. */
-  damage(): Damage;
+  damage(): DamageCounters;
 }
 
-interface ScrubberParts {
+interface ScrubberDeps {
   /** The first source that has a file decides whether a requested scrub of it fails. */
   readonly sources: readonly ScrubSource[];
   /** The current transfer rates, in bytes per second. */
@@ -61,27 +61,27 @@ interface ScrubberParts {
 export class Scrubber {
   /** A change applies from the next read on. */
   settings: ScrubSettings;
-  readonly #parts: ScrubberParts;
+  readonly #deps: ScrubberDeps;
   readonly #closing = new AbortController();
   readonly #pacer = new Pacer();
   readonly #loop: Promise<void>;
   #running: ScrubStatus['running'] = null;
   #bytesChecked = 0;
 
-  constructor(parts: ScrubberParts, settings: ScrubSettings) {
-    this.#parts = parts;
+  constructor(deps: ScrubberDeps, settings: ScrubSettings) {
+    this.#deps = deps;
     this.settings = settings;
     this.#loop = this.#run();
   }
 
   /** Reads every copy of a file at full speed. @returns the worst result. @throws MtError NO_SUCH_SHARE, or as a source does. */
-  async scrubNow(file: FileRef, call: Omit<ScrubCall, 'pace'>): Promise<Scrubbed> {
-    const pace: Pace = (bytes) => {
+  async scrubNow(file: FileRef, call: Omit<ScrubCall, 'pace'>): Promise<ScrubResult> {
+    const pace: Throttle = (bytes) => {
       call.signal.throwIfAborted();
       this.#bytesChecked += bytes;
     };
-    const outcomes: PromiseSettledResult<Scrubbed | null>[] = [];
-    for (const source of this.#parts.sources)
+    const outcomes: PromiseSettledResult<ScrubResult | null>[] = [];
+    for (const source of this.#deps.sources)
       outcomes.push(...(await Promise.allSettled([source.scrubNow(file, { ...call, pace })])));
     const first = outcomes.find((outcome) => outcome.status === 'rejected' || outcome.value);
     if (!first) throw notSharedHere(file);
@@ -90,14 +90,14 @@ export class Scrubber {
     return { pieces: first.value!.pieces, damaged: Math.max(...damaged) };
   }
 
-  askForAll(): void {
-    for (const source of this.#parts.sources) source.askForAll();
+  requestFullScrub(): void {
+    for (const source of this.#deps.sources) source.requestFullScrub();
   }
 
   /** Returns the counters of all sources since the daemon started. */
-  counters(): Damage & { bytes_checked: number } {
-    const all = this.#parts.sources.map((source) => source.damage());
-    const sum = (name: keyof Damage): number => all.reduce((total, damage) => total + damage[name], 0);
+  counters(): DamageCounters & { bytes_checked: number } {
+    const all = this.#deps.sources.map((source) => source.damage());
+    const sum = (name: keyof DamageCounters): number => all.reduce((total, damage) => total + damage[name], 0);
     const pieces = { pieces_damaged: sum('pieces_damaged'), pieces_repaired: sum('pieces_repaired') };
     return { repairing: sum('repairing'), bytes_checked: this.#bytesChecked, ...pieces };
   }
@@ -105,7 +105,7 @@ export class Scrubber {
   async status(): Promise<ScrubStatus> {
     const { bytesPerS, intervalMs } = this.settings;
     const now = { rate: bytesPerS, interval_ms: intervalMs, running: this.#running, ...this.counters() };
-    return { ...now, shares: (await Promise.all(this.#parts.sources.map((source) => source.rows()))).flat() };
+    return { ...now, shares: (await Promise.all(this.#deps.sources.map((source) => source.rows()))).flat() };
   }
 
   async close(): Promise<void> {
@@ -117,7 +117,7 @@ export class Scrubber {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       let isIdle = true;
-      for (const source of this.#parts.sources) {
+      for (const source of this.#deps.sources) {
         const due = signal.aborted ? null : await source.next(this.settings);
         if (due) await this.#inBackground(due);
         isIdle &&= !due;
@@ -134,7 +134,7 @@ export class Scrubber {
     onProgress(0, sizeBytes);
     await scrub({ pace: (bytes) => this.#pace(bytes), signal, onProgress }).catch((err: unknown) => {
       if (!signal.aborted)
-        this.#parts.log.warn({ err, group: groupId, file: fileName }, 'a file could not be scrubbed');
+        this.#deps.log.warn({ err, group: groupId, file: fileName }, 'a file could not be scrubbed');
     });
     this.#running = null;
   }
@@ -143,8 +143,8 @@ export class Scrubber {
   async #pace(bytes: number): Promise<void> {
     const { signal } = this.#closing;
     for (;;) {
-      const { upload, download } = this.#parts.rates();
-      const waitMs = this.#pacer.waitMs(rateNow(this.settings, upload + download), performance.now());
+      const { upload, download } = this.#deps.rates();
+      const waitMs = this.#pacer.waitMs(currentScrubRate(this.settings, upload + download), performance.now());
       if (waitMs === 0) break;
       await sleep(waitMs, null, { signal, ref: false });
     }

@@ -32,7 +32,7 @@ export function isSearchDue(state: SearchState | undefined, nowMs: number): bool
  * Selects the candidates to hash, the likeliest first: the same name (moved to another directory), the same mtime
  * (moved to another file system by mv, cp -p or rsync), then the order of the walk.
  */
-export function likeliest(
+export function rankCandidates(
   candidates: readonly Candidate[],
   lost: FileIdentity & { readonly name: string },
 ): Candidate[] {

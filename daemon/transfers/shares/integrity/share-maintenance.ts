@@ -6,13 +6,13 @@ import { FileHasher } from '../../../storage/disk/hash.ts';
 import type { HashPool } from '../../../storage/disk/hash-pool.ts';
 import type { Shares } from '../registry.ts';
 import { PieceChecker } from './check-pieces.ts';
-import { Finder } from './finder.ts';
+import { MovedShareFinder } from './finder.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 import { type RelocateRequest, relocate } from './relocate.ts';
 import { Repairer } from './repairer.ts';
 import { ShareScrub } from './share-scrub.ts';
 
-export interface ShareMaintenanceParts {
+export interface ShareMaintenanceDeps {
   readonly shares: Shares;
   readonly pool: HashPool;
   readonly dataPlane: Pick<DataPlane, 'fetchPieces'>;
@@ -28,16 +28,16 @@ export class ShareMaintenance {
   readonly scrub: ShareScrub;
   readonly #shares: Shares;
   readonly #hasher: FileHasher;
-  readonly #finder: Finder;
+  readonly #finder: MovedShareFinder;
   readonly #check: PeriodicCheck;
   readonly #repairer: Repairer;
 
-  constructor({ shares, pool, dataPlane, directory, nowMs, log }: ShareMaintenanceParts) {
+  constructor({ shares, pool, dataPlane, directory, nowMs, log }: ShareMaintenanceDeps) {
     const checker = new PieceChecker(pool);
     this.#shares = shares;
     // A separate hasher, so that a search never delays an upload.
     this.#hasher = new FileHasher(pool);
-    this.#finder = new Finder({ shares, checker, hasher: this.#hasher, log });
+    this.#finder = new MovedShareFinder({ shares, checker, hasher: this.#hasher, log });
     this.#check = new PeriodicCheck({ shares, finder: this.#finder, nowMs, log });
     this.#repairer = new Repairer({ shares, checker, dataPlane, directory, log });
     this.scrub = new ShareScrub({ shares, checker, repairer: this.#repairer, log });

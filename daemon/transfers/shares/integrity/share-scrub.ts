@@ -13,14 +13,14 @@ import type { ShareRecord } from '../../../storage/database/share-store.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
-import { type PieceChecker, sourceOf } from './check-pieces.ts';
+import { type PieceChecker, hashSourceOf } from './check-pieces.ts';
 import type { Repairer } from './repairer.ts';
 import { isDue, nextToScrub, type ScrubSettings } from './scrub-plan.ts';
 import {
   CURSOR_MS,
-  type Damage,
+  type DamageCounters,
   type DueFile,
-  type Scrubbed,
+  type ScrubResult,
   type ScrubCall,
   type ScrubSource,
   type ScrubStatus,
@@ -36,7 +36,7 @@ const FAILED_REST_MS = 10 * 60_000;
 /** Shares chosen at once, since sorting 100,000 before each one would take hours. */
 const AHEAD_MAX = 1_000;
 
-interface ShareScrubParts {
+interface ShareScrubDeps {
   readonly shares: Shares;
   readonly checker: PieceChecker;
   readonly repairer: Pick<Repairer, 'kick' | 'retry' | 'underWay' | 'piecesRepaired'>;
@@ -50,8 +50,8 @@ interface RoundOptions extends ScrubCall {
 }
 
 export class ShareScrub implements ScrubSource {
-  readonly #parts: ShareScrubParts;
-  readonly #asked = new Set<string>();
+  readonly #deps: ShareScrubDeps;
+  readonly #requested = new Set<string>();
   /** Shares that could not be read, and when they may be tried again; on the clock of performance.now(). */
   readonly #retryAtMs = new Map<string, number>();
   /** The shares to scrub next, in reverse order. */
@@ -60,19 +60,19 @@ export class ShareScrub implements ScrubSource {
   #idle: { readonly settings: ScrubSettings; readonly untilMs: number } | null = null;
   #piecesCorrupt = 0;
 
-  constructor(parts: ShareScrubParts) {
-    this.#parts = parts;
+  constructor(deps: ShareScrubDeps) {
+    this.#deps = deps;
   }
 
-  askForAll(): void {
+  requestFullScrub(): void {
     this.#ahead = [];
     this.#idle = null;
-    for (const record of this.#parts.shares.records()) this.#asked.add(userFileKey(record.userId, record));
-    this.#parts.repairer.retry();
+    for (const record of this.#deps.shares.records()) this.#requested.add(userFileKey(record.userId, record));
+    this.#deps.repairer.retry();
   }
 
-  async scrubNow(file: FileRef, call: ScrubCall): Promise<Scrubbed | null> {
-    const { shares, repairer } = this.#parts;
+  async scrubNow(file: FileRef, call: ScrubCall): Promise<ScrubResult | null> {
+    const { shares, repairer } = this.#deps;
     const onCorrupt = () => {}; // the repair starts once the whole file is checked
     for (let from: number | null = 0; from !== null; ) {
       const record = shares.record(file);
@@ -96,8 +96,8 @@ export class ShareScrub implements ScrubSource {
     const record = this.#choose(settings, Date.now());
     if (!record) return null;
     const key = userFileKey(record.userId, record);
-    this.#asked.delete(key);
-    const onCorrupt = () => this.#parts.repairer.kick();
+    this.#requested.delete(key);
+    const onCorrupt = () => this.#deps.repairer.kick();
     const scrub = (call: ScrubCall) =>
       this.#round(record, { ...call, from: record.scrubNext, onCorrupt }).catch((error: unknown) => {
         this.#retryAtMs.set(key, performance.now() + FAILED_REST_MS);
@@ -107,7 +107,7 @@ export class ShareScrub implements ScrubSource {
   }
 
   rows(): ScrubStatus['shares'] {
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     return shares.records().map((record) => ({
       group_id: record.groupId,
       file_name: record.fileName,
@@ -116,13 +116,13 @@ export class ShareScrub implements ScrubSource {
     }));
   }
 
-  damage(): Damage {
-    const { underWay, piecesRepaired } = this.#parts.repairer;
+  damage(): DamageCounters {
+    const { underWay, piecesRepaired } = this.#deps.repairer;
     return { repairing: underWay, pieces_damaged: this.#piecesCorrupt, pieces_repaired: piecesRepaired };
   }
 
   #choose(settings: ScrubSettings, nowMs: number): ShareRecord | null {
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     for (let chosen = this.#ahead.pop(); chosen; chosen = this.#ahead.pop()) {
       // It may have been scrubbed on request, gone missing or been unshared meanwhile.
       const record = shares.record(chosen);
@@ -132,14 +132,14 @@ export class ShareScrub implements ScrubSource {
     if (this.#idle?.settings === settings && beganMs < this.#idle.untilMs) return null;
     const ready = shares.records().filter((record) => this.#mayRead(record, settings, nowMs));
     const which = { nowMs, countMax: AHEAD_MAX };
-    this.#ahead = nextToScrub(ready, (record) => this.#isAsked(record), settings, which).reverse();
+    this.#ahead = nextToScrub(ready, (record) => this.#isRequested(record), settings, which).reverse();
     const idleMs = Math.min(IDLE_MS_MAX, (performance.now() - beganMs) / CHECK_TIME_FRACTION);
     if (ready.length === 0) this.#idle = { settings, untilMs: beganMs + idleMs };
     return this.#ahead.pop() ?? null;
   }
 
-  #isAsked(record: ShareRecord): boolean {
-    return this.#asked.size > 0 && this.#asked.has(userFileKey(record.userId, record));
+  #isRequested(record: ShareRecord): boolean {
+    return this.#requested.size > 0 && this.#requested.has(userFileKey(record.userId, record));
   }
 
   /**
@@ -147,8 +147,8 @@ export class ShareScrub implements ScrubSource {
    * comes first.
    */
   #mayRead(record: ShareRecord, settings: ScrubSettings, nowMs: number): boolean {
-    if (!isDue(record, this.#isAsked(record), settings, nowMs)) return false;
-    if (this.#parts.shares.files.problemOf(record)) return false;
+    if (!isDue(record, this.#isRequested(record), settings, nowMs)) return false;
+    if (this.#deps.shares.files.problemOf(record)) return false;
     return (this.#retryAtMs.get(userFileKey(record.userId, record)) ?? 0) <= performance.now();
   }
 
@@ -157,17 +157,17 @@ export class ShareScrub implements ScrubSource {
    * @returns null if the whole file was read, otherwise the piece at which it turned out to be missing or changed.
    */
   async #round(record: ShareRecord, { pace, from, onProgress, onCorrupt }: RoundOptions): Promise<number | null> {
-    const { shares, checker } = this.#parts;
+    const { shares, checker } = this.#deps;
     const encoded = shares.manifestOf(record);
     if (!encoded || (await shares.checkFile(record))) return from;
     const manifest = decodeManifest(encoded);
     const content = { manifest, manifestHash: record.manifestHash };
     await using file = await PieceFile.openShare(record.path, content, record);
     if (!file) return from;
-    const source = sourceOf(file);
+    const source = hashSourceOf(file);
     let savedAtMs = performance.now();
     for (let piece = from; piece < manifest.pieceCount; piece++) {
-      const isRight = await this.#check(record, () => checker.isRight(source, manifest, piece, pace));
+      const isRight = await this.#check(record, () => checker.matches(source, manifest, piece, pace));
       if (isRight === null || !(await this.#note(record, file, piece, isRight, onCorrupt))) {
         // Its user or a repair wrote to it. If it proves intact, the scrub resumes here.
         shares.change(record, { scrubNext: piece });
@@ -189,8 +189,8 @@ export class ShareScrub implements ScrubSource {
       // Checked twice, so that a transient cable or memory error does not count as corruption.
       return (await check()) || (await check());
     } catch (error) {
-      const record = this.#parts.shares.record(opened);
-      if (!record || !isSameShare(record, opened) || (await this.#parts.shares.checkFile(record))) return null;
+      const record = this.#deps.shares.record(opened);
+      if (!record || !isSameShare(record, opened) || (await this.#deps.shares.checkFile(record))) return null;
       throw error;
     }
   }
@@ -206,13 +206,13 @@ export class ShareScrub implements ScrubSource {
     isRight: boolean,
     onCorrupt: () => void,
   ): Promise<boolean> {
-    const { shares, log } = this.#parts;
+    const { shares, log } = this.#deps;
     const record = shares.record(opened);
     if (!record || !isSameShare(record, opened)) return false;
     if (isNoted(shares, record, piece, isRight)) return true;
     // A changed mtime means an edit, not corruption.
     if (await shares.checkFile(record)) return false;
-    const edit = isRight ? null : await findHiddenEdit(record, file.place(piece));
+    const edit = isRight ? null : await findHiddenEdit(record, file.locate(piece));
     // Meanwhile the share's content may have changed, or another scrub may have recorded the piece.
     const now = shares.record(opened);
     if (!now || !isSameShare(now, opened)) return false;

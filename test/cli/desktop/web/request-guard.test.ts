@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostsOf, type RequestFacts, refusal } from '../../../../cli/desktop/web/request-guard.ts';
+import { allowedHostsOf, type RequestFacts, refusalStatus } from '../../../../cli/desktop/web/request-guard.ts';
 
 const test = suite('web request guard');
 const KEY = 'a-key';
@@ -11,7 +11,7 @@ const fine: RequestFacts = {
   isPublic: false,
 };
 const at = (change: Partial<RequestFacts>, proxied?: string) =>
-  refusal({ hosts: hostsOf(8080, proxied), tokens: [KEY] }, { ...fine, ...change });
+  refusalStatus({ hosts: allowedHostsOf(8080, proxied), tokens: [KEY] }, { ...fine, ...change });
 
 test('the page itself comes in', () => {
   assert.is(at({}), null);

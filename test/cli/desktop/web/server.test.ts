@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { endPage, isOpen, launchUrlOf, newKey } from '../../../../cli/desktop/address/always.ts';
+import { stopPage, isPageRunning, launchUrlOf, generatePageKey } from '../../../../cli/desktop/address/always.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
 import { refuses } from '../../control-server.ts';
@@ -91,8 +91,8 @@ test('mt knows the page from another program at its port, and shows that one no 
   let isAsked = false;
   await withPage({ onClose: () => (isAsked = true) }, async ({ page, key }) => {
     const kept = { port: page.port, key, withDaemon: true };
-    safety.ok(await isOpen(kept));
-    safety.not.ok(await isOpen({ ...kept, key: newKey() }));
+    safety.ok(await isPageRunning(kept));
+    safety.not.ok(await isPageRunning({ ...kept, key: generatePageKey() }));
     const heard: string[] = [];
     // It says yes to everything, and lets the page itself answer for it.
     const thief = createServer(async (request, response) => {
@@ -103,15 +103,15 @@ test('mt knows the page from another program at its port, and shows that one no 
     await once(thief.listen(0, '127.0.0.1'), 'listening');
     const stolen = { ...kept, port: (thief.address() as AddressInfo).port };
     try {
-      safety.not.ok(await isOpen(stolen));
-      await endPage(stolen);
+      safety.not.ok(await isPageRunning(stolen));
+      await stopPage(stolen);
       safety.is(heard.length, 2);
       safety.not.ok(heard.some((words) => words.includes(key) || words.includes('authorization')));
     } finally {
       thief.close();
     }
     safety.not.ok(isAsked);
-    await endPage(kept);
+    await stopPage(kept);
     await until('the page was asked to end', () => isAsked);
   });
 });
@@ -141,7 +141,7 @@ test('what mt web starts the browser with opens the page once, and to no other u
     if (process.getuid!() === 0) safety.is(await locationOf(link, 65_534), '/');
     safety.is(await locationOf(link), `/#key=${key}`);
     safety.is(await locationOf(link), '/');
-    safety.is(await launchUrlOf({ port: Number(port), key: newKey() }), null);
+    safety.is(await launchUrlOf({ port: Number(port), key: generatePageKey() }), null);
   } finally {
     running.type('\x03');
     await running.done;
@@ -158,15 +158,15 @@ test('a command that the trackers did not answer breaks off nothing else; a daem
   };
   await withPage({ handlers }, async ({ daemon, control }) => {
     const options = { signal: new AbortController().signal };
-    const upload = daemon.ask('upload_file', { path: '/a', group_id: 'lab' }, { ...options, onEvent: () => {} });
+    const upload = daemon.rpc('upload_file', { path: '/a', group_id: 'lab' }, { ...options, onEvent: () => {} });
     await until('the daemon reads the file', () => control.calls.length === 1);
-    const refused = await daemon.ask('create_group', { group_id: 'lab' }, options).catch((error) => error.code);
+    const refused = await daemon.rpc('create_group', { group_id: 'lab' }, options).catch((error) => error.code);
     safety.is(refused, 'OUTCOME_UNKNOWN');
     hashed.resolve();
     safety.is((await upload).file_name, 'a');
     control.hangUp();
-    await daemon.ask('list_groups', {}, options).catch(() => {});
-    safety.equal(await daemon.ask('list_groups', {}, options), { groups: [] });
+    await daemon.rpc('list_groups', {}, options).catch(() => {});
+    safety.equal(await daemon.rpc('list_groups', {}, options), { groups: [] });
   });
 });
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { idsMeantBy } from '../../../../cli/page/console/typed-id.ts';
+import { matchingIds } from '../../../../cli/page/console/typed-id.ts';
 
 const test = suite('typed ids');
 const KNOWN = new Map(Object.entries({ Cat: null, hr: 'Human Resources', bob2: 'Bob', ann: null, eve: 'ann' }));
@@ -17,6 +17,6 @@ const CASES = {
 };
 
 for (const [typed, ids] of Object.entries(CASES))
-  test(`"${typed}" means [${ids}]`, async () => assert.equal(await idsMeantBy(typed, KNOWN, isRemoved), ids));
+  test(`"${typed}" means [${ids}]`, async () => assert.equal(await matchingIds(typed, KNOWN, isRemoved), ids));
 
 test.run();

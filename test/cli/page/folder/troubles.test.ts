@@ -1,9 +1,9 @@
 // What the page makes of the daemon's own messages.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { troublesOf } from '../../../../cli/page/folder/troubles.ts';
-import { because, troubleOf, withCause } from '../../../../codec/causes/causes.ts';
-import { unreached } from '../../../../codec/causes/unreached.ts';
+import { folderProblemsOf } from '../../../../cli/page/folder/troubles.ts';
+import { because, problemFromError, withCause } from '../../../../codec/causes/causes.ts';
+import { unreachableHoldersReason } from '../../../../codec/causes/unreached.ts';
 import { MtError, noQuorum, type Reason } from '../../../../codec/errors.ts';
 import {
   explainFailure,
@@ -18,10 +18,10 @@ const test = suite('troubles on the page');
 const JARGON = /tracker|daemon|peer|director(y|ies)|\bmt |mount| --/i;
 const RECORD = { mode: 'two-way', groupId: 'lab', path: '/home/ann/Team' } as FolderRecord;
 
-const failure = (error: unknown) => troubleOf(explainFailure(error, RECORD));
+const failure = (error: unknown) => problemFromError(explainFailure(error, RECORD));
 const errno = (code: string) => Object.assign(new Error(code), { code });
 const shown = (troubles: (Reason & { file: string | null })[], isServerDown = false) =>
-  troublesOf({ troubles }, isServerDown);
+  folderProblemsOf({ troubles }, isServerDown);
 
 test('each cause has its remedy', () => {
   const retired = new MtError('FORBIDDEN', withCause('', 'retired', { group: 'lab' }));
@@ -42,8 +42,8 @@ test('each cause has its remedy', () => {
     [because('case_twin'), 'problem', 'rename-at-gateway'],
     [because('reader'), 'problem', 'reveal'],
     [new NoSeeders('The disk is full').reason, 'waiting', null],
-    [new NoSeeders('a', unreached(['dan'])).reason, 'waiting', null],
-    [new NoSeeders('a', unreached(['dan', 'eve'])).reason, 'waiting', null],
+    [new NoSeeders('a', unreachableHoldersReason(['dan'])).reason, 'waiting', null],
+    [new NoSeeders('a', unreachableHoldersReason(['dan', 'eve'])).reason, 'waiting', null],
   ] as const) {
     const trouble = shown([{ file: null, ...reason }])[0]!;
     assert.equal([trouble.severity, trouble.remedy], [severity, remedy], reason.message);
@@ -75,7 +75,7 @@ test('a cause is said once', () => {
     [['a', 'b']],
   );
   assert.is(shown([{ file: null, ...failure(errno('ENOENT')) }, ...absent]).length, 1);
-  const outage = { file: null, ...troubleOf(noQuorum()) };
+  const outage = { file: null, ...problemFromError(noQuorum()) };
   assert.equal([shown([outage, ...absent], true).length, shown([outage]).length], [0, 1]);
   assert.equal(shown([{ file: null, ...because('held') }]), []);
 });

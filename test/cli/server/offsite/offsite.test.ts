@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { outsideCredentials, readAddress } from '../../../../cli/server/offsite/address.ts';
+import { outsideCredentials, parseRepositoryAddress } from '../../../../cli/server/offsite/address.ts';
 import type { Copy } from '../../../../cli/server/offsite/copies.ts';
 import { Inventory } from '../../../../cli/server/offsite/inventory.ts';
 import { rebuildFolder } from '../../../../cli/server/offsite/rebuild-folder.ts';
@@ -101,7 +101,7 @@ test('a mistyped address never becomes a local directory', () => {
     'azure:team:/',
     dir,
   ])
-    assert.is(readAddress(` ${good} `), good);
+    assert.is(parseRepositoryAddress(` ${good} `), good);
   for (const bad of [
     '',
     's3://team/lab',
@@ -112,7 +112,7 @@ test('a mistyped address never becomes a local directory', () => {
     'me@nas:lab',
     'rest:https://me:hush@nas/',
   ])
-    assert.throws(() => readAddress(bad), refusal('address'), bad);
+    assert.throws(() => parseRepositoryAddress(bad), refusal('address'), bad);
 });
 
 /** @param groups a letter for each folder: a capital if it is complete. */
@@ -235,7 +235,7 @@ testOrSkip(test, 'restic is stopped when the storage never answers', whyNo('rest
     RESTIC_REPOSITORY: `rest:http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
     RESTIC_PASSWORD: 'hush',
   };
-  const error = await new Restic({ variables, signal, answerMsMax: 200 })
+  const error = await new Restic({ variables, signal, responseMsMax: 200 })
     .run(['snapshots'])
     .catch((thrown: unknown) => thrown);
   assert.ok(isMtError(error, 'TIMEOUT'), String(error));

@@ -12,7 +12,7 @@ import { Checkpointer } from '../../../../cluster/node/maintenance/checkpointer.
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
 import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { Store } from '../../../../cluster/persistence/store.ts';
+import { TrackerDatabase } from '../../../../cluster/persistence/store.ts';
 
 const OWN = '1'.repeat(32);
 const NOBODY = { fingerprint: null, session: null };
@@ -23,12 +23,12 @@ test('a tracker that is never idle saves twice a minute, not at every tick', asy
   const { now } = performance;
   performance.now = () => nowMs;
   const dir = mkdtempSync(join(tmpdir(), 'mt-checkpointer-'));
-  const store = new Store(dir, 1, OWN);
+  const store = new TrackerDatabase(dir, 1, OWN);
   store.joinCluster('c'.repeat(32), [{ number: 1, incarnation: OWN, host: '127.0.0.1', port: 7_000 }]);
   const log = pino({ level: 'silent' });
   const stateFile = openState(store, sha256);
   const engine = new RaftEngine({
-    store,
+    database: store,
     stateFile,
     channels: new Channels({ identity: {} as never, key: {} as never, log, hello: () => ({}) as never }, {} as never),
     log,

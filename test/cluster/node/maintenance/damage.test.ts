@@ -4,7 +4,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, Store } from '../../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../../cluster/persistence/store.ts';
 import { encodeManifest } from '../../../../codec/content/manifest.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 import { safety } from '../../../harness/safety.ts';
@@ -131,7 +131,7 @@ test('a refilling tracker says in tracker_status what it is about', async ({ clu
 test('a command that this program does not know halts the tracker, and says why', async ({ cluster }) => {
   const third = cluster.tracker(3);
   await third.kill();
-  const store = new Store(third.dataDir, 3, 'f'.repeat(32));
+  const store = new TrackerDatabase(third.dataDir, 3, 'f'.repeat(32));
   const term = store.hardState.term;
   const future = encodeCbor(['share_hologram', 1, null, 0, 0, null, null, {}]);
   const data = new Uint8Array(9 + future.length);

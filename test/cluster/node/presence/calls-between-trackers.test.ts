@@ -1,7 +1,7 @@
 // Calls between two trackers, without a network: a daemon that changed its network is called where it is now.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Calls } from '../../../../cluster/node/presence/calls.ts';
+import { CallForwarder } from '../../../../cluster/node/presence/calls.ts';
 import type { Channels } from '../../../../cluster/node/transport/channels.ts';
 import type { PeerCall } from '../../../../codec/tracker/reach.ts';
 import { until } from '../../../harness/until.ts';
@@ -12,7 +12,7 @@ const call = { seen: seen('192.0.2.9'), addresses: [seen('192.0.2.9')] } as unkn
 
 /** Two trackers that know each other, and the hosts to which they delivered a call. */
 function twoTrackers() {
-  const trackers: Calls[] = [];
+  const trackers: CallForwarder[] = [];
   const channelsTo = (other: number) => {
     const rpc = {
       call: async (_: string, { to, call }: { to: string; call: PeerCall }) => ({
@@ -21,7 +21,7 @@ function twoTrackers() {
     };
     return { all: [{ rpc }] } as unknown as Pick<Channels, 'all' | 'byNumber'>;
   };
-  trackers.push(new Calls(channelsTo(1)), new Calls(channelsTo(0)));
+  trackers.push(new CallForwarder(channelsTo(1)), new CallForwarder(channelsTo(0)));
   const delivered: string[] = [];
   const listen = (at: number, host: string) =>
     trackers[at]!.listen({ fingerprint: 'ann', seen: seen(host), trackerHost: '192.0.2.100', version: () => 2 }, () =>

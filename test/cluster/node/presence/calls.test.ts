@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Calls } from '../../../../cluster/node/presence/calls.ts';
+import { CallForwarder } from '../../../../cluster/node/presence/calls.ts';
 import type { Channel } from '../../../../cluster/node/transport/channel.ts';
 import type { PeerCall } from '../../../../codec/tracker/reach.ts';
 import { SEEN_IN_TUNNEL } from '../../../../codec/tracker/tunnelled.ts';
@@ -18,7 +18,7 @@ function passedOn(
   { trackerHost = THIS_TRACKER, calledHost = '198.51.100.1' } = {},
 ): string[] {
   const other = { address: { host: OTHER_TRACKER, port: 5353 } } as Channel;
-  const calls = new Calls({ all: [other].values(), byNumber: () => other });
+  const calls = new CallForwarder({ all: [other].values(), byNumber: () => other });
   const called = { fingerprint: 'called', seen: { host: calledHost, port: 1 }, version: () => 4 };
   const hosts: string[] = [];
   calls.listen({ ...called, trackerHost }, (call) => hosts.push(...call.addresses.map(({ host }) => host)));

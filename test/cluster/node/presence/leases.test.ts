@@ -14,13 +14,13 @@ test('what is left of a share holds until a heartbeat says otherwise, and each c
   const leases = new Leases((session, group, name) => told.push(`${session} ${group} ${name}`));
   leases.heartbeat('s', 1, { downloads: [file('d', 3)], shortfalls: [file('a/b', 0), file('c', 5)] }, 0);
   assert.is(leases.piecesOf('s', 'g', 'd'), 3);
-  assert.is(leases.missingPiecesOf('s', 'g', 'a/b'), 0);
-  assert.is(leases.missingPiecesOf('s', 'g', 'd'), null, 'a download is no shortfall');
-  assert.is(leases.missingPiecesOf('t', 'g', 'c'), null);
+  assert.is(leases.servablePiecesOf('s', 'g', 'a/b'), 0);
+  assert.is(leases.servablePiecesOf('s', 'g', 'd'), null, 'a download is no shortfall');
+  assert.is(leases.servablePiecesOf('t', 'g', 'c'), null);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [file('c', 6)] }, 0);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [file('c', 6)] }, 0);
   leases.heartbeat('s', 1, { downloads: [], shortfalls: [] }, 0);
-  assert.is(leases.missingPiecesOf('s', 'g', 'c'), null);
+  assert.is(leases.servablePiecesOf('s', 'g', 'c'), null);
   assert.is(leases.piecesOf('s', 'g', 'd'), 0);
   assert.equal(told, ['s g a/b', 's g c', 's g c', 's g a/b', 's g c']);
 });
@@ -29,11 +29,11 @@ test('what is published anew is whole at once, here and with the next report els
   const here = new Leases();
   const there = new Leases();
   here.heartbeat('s', 1, { downloads: [], shortfalls: [file('a', 0), file('b', 0)] }, 0);
-  for (const report of here.takeReports(100, 6)) there.reported(report.leases, report, 0);
+  for (const report of here.takeReports(100, 6)) there.recordReport(report.leases, report, 0);
   here.noteWhole('s', 'g', 'a');
-  assert.is(here.missingPiecesOf('s', 'g', 'a'), null);
-  for (const report of here.takeReports(100, 6)) there.reported(report.leases, report, 0);
-  assert.equal([there.missingPiecesOf('s', 'g', 'a'), there.missingPiecesOf('s', 'g', 'b')], [null, 0]);
+  assert.is(here.servablePiecesOf('s', 'g', 'a'), null);
+  for (const report of here.takeReports(100, 6)) there.recordReport(report.leases, report, 0);
+  assert.equal([there.servablePiecesOf('s', 'g', 'a'), there.servablePiecesOf('s', 'g', 'b')], [null, 0]);
 });
 
 test('the other trackers hear it, in reports that each fit a message', () => {
@@ -50,17 +50,17 @@ test('the other trackers hear it, in reports that each fit a message', () => {
       [1, 1, 2],
     ],
   );
-  for (const report of reports) there.reported(report.leases, report, 0);
+  for (const report of reports) there.recordReport(report.leases, report, 0);
   for (const session of ['s', 't', 'u']) {
-    assert.is(there.missingPiecesOf(session, 'g', 'x'), 0);
-    assert.is(there.missingPiecesOf(session, 'g', 'y'), 2);
+    assert.is(there.servablePiecesOf(session, 'g', 'x'), 0);
+    assert.is(there.servablePiecesOf(session, 'g', 'y'), 2);
     assert.is(there.piecesOf(session, 'g', 'd'), 1);
   }
   assert.equal(here.takeReports(100, 6), [], 'only news');
   for (let i = 0; i < 5; i++) here.heartbeat(`many-${i}`, 1, { downloads: [], shortfalls: [] }, 0);
   assert.is(here.takeReports(2, 6).length, 3);
-  there.reported([['s', 1]], { progress: [], shortfalls: [] }, 0);
-  assert.is(there.missingPiecesOf('s', 'g', 'x'), null, 'whole again');
+  there.recordReport([['s', 1]], { progress: [], shortfalls: [] }, 0);
+  assert.is(there.servablePiecesOf('s', 'g', 'x'), null, 'whole again');
 });
 
 test('the largest report, names as long as they may be, fits a message', () => {
@@ -85,12 +85,12 @@ test('in a large cluster a lease is as long as the pace that its daemon was told
   const idle = { downloads: [], shortfalls: [] };
   here.heartbeat('new', 1, idle, 0, here.pace);
   here.heartbeat('released', 1, idle, 0);
-  for (const report of here.takeReports(100, 100)) leader.reported(report.leases, report, 0);
+  for (const report of here.takeReports(100, 100)) leader.recordReport(report.leases, report, 0);
   leader.prune(2 * LEASE_MS);
   const online = ['new', 'released'].map((session) => ({ session, epoch: 1 }));
   const expiredAt = (nowMs: number) => leader.expired(online, nowMs).map(({ session }) => session);
   assert.equal([15_000, 15_001, 96_000, 96_001].map(expiredAt), [[], ['released'], ['released'], ['new', 'released']]);
-  leader.startAfresh(100_000);
+  leader.restartAll(100_000);
   assert.equal([115_001, 196_001].map(expiredAt), [['released'], ['new', 'released']]);
 });
 

@@ -1,7 +1,7 @@
 // How daemons can be reached: told by heartbeats, passed on to the other trackers when it changes and now and then.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Reaches } from '../../../../cluster/node/presence/reaches.ts';
+import { ReachabilityCache } from '../../../../cluster/node/presence/reaches.ts';
 import { REACHES_PER_REPORT_MAX } from '../../../../codec/cluster/tracker-channel.ts';
 import { OTHER_ADDRESSES_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
@@ -11,14 +11,14 @@ const reach = (...hosts: string[]) => ({ addresses: hosts.map((host) => ({ host,
 
 test('a change is told at once, here and to the others; what stays is passed on now and then, and forgotten when nobody speaks of it', () => {
   const changes: string[] = [];
-  const here = new Reaches((session) => changes.push(session));
-  const there = new Reaches();
+  const here = new ReachabilityCache((session) => changes.push(session));
+  const there = new ReachabilityCache();
   here.heartbeat('s', reach('10.0.0.1'), 0);
   here.heartbeat('s', reach('10.0.0.1'), 3_000);
   assert.equal(changes, ['s']);
   const [report, ...more] = here.takeReports(10);
   assert.is(more.length, 0);
-  there.reported(report!, 3_000);
+  there.recordReport(report!, 3_000);
   assert.equal(there.of('s'), reach('10.0.0.1'));
   here.heartbeat('s', reach('10.0.0.1'), 6_000);
   assert.equal(here.takeReports(10), []);

@@ -11,7 +11,7 @@ import { sha256 } from '../../../../cluster/node/base/digest.ts';
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
 import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { Store } from '../../../../cluster/persistence/store.ts';
+import { TrackerDatabase } from '../../../../cluster/persistence/store.ts';
 import type { Message } from '../../../../cluster/raft/messages.ts';
 import { until } from '../../../harness/until.ts';
 
@@ -40,7 +40,7 @@ class RecordingChannels extends Channels {
 }
 
 function open(dir: string) {
-  const store = new Store(dir, 1, OWN);
+  const store = new TrackerDatabase(dir, 1, OWN);
   const founders = [OWN, HEIR, THIRD].map((incarnation, at) => ({
     number: at + 1,
     incarnation,
@@ -54,7 +54,7 @@ function open(dir: string) {
     {} as never,
   );
   const engine = new RaftEngine({
-    store,
+    database: store,
     stateFile: openState(store, sha256),
     channels,
     log,

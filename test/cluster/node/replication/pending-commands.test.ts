@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { type Outgoing, PendingCommands } from '../../../../cluster/node/replication/pending-commands.ts';
 import { ReadBarriers } from '../../../../cluster/node/replication/read-barriers.ts';
 import { attachmentOf } from '../../../../cluster/persistence/attachments.ts';
-import { decodeOutcomes, encodeOutcomes, type Outcome } from '../../../../codec/cluster/tracker-channel.ts';
+import { decodeOutcomes, encodeOutcomes, type ForwardedOutcome } from '../../../../codec/cluster/tracker-channel.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { RAFT_PAYLOAD_BYTES_MAX } from '../../../../codec/limits.ts';
 import { PROTOCOL_VERSION_MAX } from '../../../../codec/versions.ts';
@@ -90,9 +90,9 @@ test('the answers to all that waited out a pause are frames that the other track
   const error = { code: 'FILE_EXISTS', message: 'm'.repeat(700), suggestion: 's'.repeat(1_300) } as const;
   const outcomes = Array.from(
     { length: 14_000 },
-    (_, ref): Outcome => ({ ref, outcome: 'applied', reply: { ok: false, error } }),
+    (_, ref): ForwardedOutcome => ({ ref, outcome: 'applied', reply: { ok: false, error } }),
   );
-  const read: Outcome[] = [];
+  const read: ForwardedOutcome[] = [];
   for (const payload of encodeOutcomes(outcomes, PROTOCOL_VERSION_MAX)) {
     assert.ok(payload.length < RAFT_PAYLOAD_BYTES_MAX);
     for (const outcome of decodeOutcomes(payload)) read.push(outcome);
@@ -107,7 +107,7 @@ test('a crowd of reads that nobody can answer yet waits on', () => {
   const reads = new ReadBarriers();
   for (let i = 0; i < 130_000; i++) reads.add(1).catch(() => {});
   reads.take(1);
-  reads.answered(1, null, 0);
+  reads.onReadIndex(1, null, 0);
   assert.ok(reads.retry());
   reads.sweep(Number.POSITIVE_INFINITY);
   assert.not(reads.hasWaiting);

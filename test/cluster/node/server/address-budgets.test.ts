@@ -1,12 +1,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Budget, ConcurrencyLimit } from '../../../../cluster/node/server/address-budgets.ts';
+import { AddressRateLimit, ConcurrencyLimit } from '../../../../cluster/node/server/address-budgets.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 
 const test = suite('address budgets');
 
 test('a burst, then a trickle, for each address alone', () => {
-  const budget = new Budget('new accounts', { burst: 3, perSecond: 2 });
+  const budget = new AddressRateLimit('new accounts', { burst: 3, perSecond: 2 });
   const takes = (address: string, nowMs: number) => {
     try {
       budget.take(address, nowMs);

@@ -1,7 +1,7 @@
 // News for daemons that keep groups: which of these changed, gathered, and to nobody else.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeptGroups } from '../../../../cluster/node/server/kept-groups.ts';
+import { KeeperNotifier } from '../../../../cluster/node/server/kept-groups.ts';
 import type { Applied } from '../../../../cluster/state/log/types.ts';
 import { FILES_LISTED_MAX } from '../../../../codec/limits.ts';
 import { until } from '../../harness.ts';
@@ -18,13 +18,13 @@ test('a keeper hears once of what changes in a moment, and of members who come',
     tell = listener;
     return () => {};
   };
-  const kept = new KeptGroups({ watch }, () => world.state);
+  const kept = new KeeperNotifier({ watch }, () => world.state);
   const heard: string[] = [];
-  const heardAtMs: number[] = [];
+  const receivedAtMs: number[] = [];
   for (const who of ['alice', 'kim']) {
     kept.listen(fingerprintOf(who), (groups) => {
       for (const { group_id, file_names } of groups) heard.push(`${who}: ${group_id} ${file_names}`);
-      heardAtMs.push(performance.now());
+      receivedAtMs.push(performance.now());
     });
   }
   const run = (applied: Applied) => tell(ok(applied));
@@ -36,7 +36,7 @@ test('a keeper hears once of what changes in a moment, and of members who come',
   run(world.run('alice', 'remove_file', { group_id: 'g', file_name: 'b' }));
   await until('the next', () => heard.length > 1);
   assert.equal(heard[1], 'kim: g b');
-  assert.ok(heardAtMs[1]! - heardAtMs[0]! > 230, 'four times a second at most');
+  assert.ok(receivedAtMs[1]! - receivedAtMs[0]! > 230, 'four times a second at most');
   run(world.run('ken', 'logout', {}));
   run(world.run('alice', 'remove_file', { group_id: 'g', file_name: 'a' }));
   await until('a keeper went, and what it had matters for all files', () => heard.length > 2);

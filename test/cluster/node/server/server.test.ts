@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseClusterKeyPem } from '../../../../codec/auth/identity.ts';
-import { openBatchTicket, openTicket } from '../../../../codec/auth/ticket.ts';
+import { verifyBatchTicket, verifyTicket } from '../../../../codec/auth/ticket.ts';
 import { encodeManifest, manifestHash } from '../../../../codec/content/manifest.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf } from '../../../../codec/wire/rpc.ts';
@@ -69,7 +69,7 @@ test('a file is shared, located with a ticket that the cluster key vouches for, 
   );
   assert.is(found.peers[0]!.fingerprint, ann.identity.fingerprint);
   const pem = readFileSync(join(cluster.dir, 'mini-torrent/cluster.key'), 'utf8');
-  const ticket = openTicket(
+  const ticket = verifyTicket(
     found.ticket,
     parseClusterKeyPem(pem).map((key) => createPublicKey(key)),
     Date.now(),
@@ -115,10 +115,10 @@ test('locate_batch names who has which content, under one ticket for exactly the
   });
   const pem = readFileSync(join(cluster.dir, 'mini-torrent/cluster.key'), 'utf8');
   const keys = parseClusterKeyPem(pem).map((key) => createPublicKey(key));
-  const ticket = openBatchTicket(found.ticket, keys, Date.now());
+  const ticket = verifyBatchTicket(found.ticket, keys, Date.now());
   assert.equal([ticket.user_id, ticket.fingerprint, ticket.group_id], [bob.name, bob.identity.fingerprint, group_id]);
   safety.ok(createHash('sha256').update(one.manifest_hash).update(two.manifest_hash).digest().equals(ticket.contents));
-  assert.throws(() => openTicket(found.ticket, keys, Date.now()), /not signed/);
+  assert.throws(() => verifyTicket(found.ticket, keys, Date.now()), /not signed/);
   const eve = await user(3);
   safety.is(await codeOf(eve.read('locate_batch', { group_id, items })), 'NOT_MEMBER');
   safety.is(await codeOf(eve.read('locate_batch', { group_id, items: [] })), 'NOT_MEMBER');

@@ -25,7 +25,7 @@ async function watch(world: World, user: string) {
     state: () => world.state,
     engine: { readBarrier: async () => {} },
     budgets: { streams: { enter: () => () => {} } },
-    leases: { missingPiecesOf: () => null },
+    leases: { servablePiecesOf: () => null },
     reaches: { of: () => null },
     watches: { addFile },
   } as unknown as ServerContext;

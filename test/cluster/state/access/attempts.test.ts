@@ -1,10 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { verify } from '../../../../cluster/node/server/accounts.ts';
+import { verifyPassword } from '../../../../cluster/node/server/accounts.ts';
 import {
   DEVICES_PER_USER_MAX,
   FAILURE_ENTRIES_MAX,
-  FAILURES_FORGOTTEN_MS,
+  FAILURES_TTL_MS,
   LOGIN_WAIT_MAX_MS,
 } from '../../../../cluster/state/base/limits.ts';
 import { elapsedAfter, isKnownDevice, loginWaitMs } from '../../../../cluster/state/lookups.ts';
@@ -83,7 +83,7 @@ test('the right password gets no verdict if wrong ones were counted while it was
     clock: { elapsedMs: world.state.elapsed },
   };
   const caller = { remote: REMOTE, fingerprint: fingerprintOf('guesser') };
-  const verifying = verify(context as never, caller as never, {} as never, 'alice', 'right', 0);
+  const verifying = verifyPassword(context as never, caller as never, {} as never, 'alice', 'right', 0);
   assert.is(await verifying.catch(({ code }) => code), 'TOO_MANY_ATTEMPTS');
 });
 
@@ -130,7 +130,7 @@ test('an address that guesses at many accounts waits, others do not', () => {
 test('rules 1: failures are forgotten after a quiet hour, and their number is bounded', () => {
   const world = new World().people('alice');
   for (let i = 0; i < 6; i++) fail(world, 'alice');
-  world.at += FAILURES_FORGOTTEN_MS + 1;
+  world.at += FAILURES_TTL_MS + 1;
   assert.is(callOptions(world, 'alice'), 0);
   refused(fail(world, 'alice'), 'BAD_CREDENTIALS');
   assert.is(world.state.failures.user.get('alice')?.count, 1);

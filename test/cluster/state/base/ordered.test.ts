@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { compareText, Ordered } from '../../../../cluster/state/base/ordered.ts';
-import { type Linked, Recency } from '../../../../cluster/state/base/recency.ts';
+import { compareText, SortedList } from '../../../../cluster/state/base/ordered.ts';
+import { type LruNode, LruList } from '../../../../cluster/state/base/recency.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const test = suite('cluster/state ordered');
@@ -9,7 +9,7 @@ const test = suite('cluster/state ordered');
 interface Item {
   readonly key: string;
 }
-const listOf = () => new Ordered<Item, string>((item, key) => compareText(item.key, key));
+const listOf = () => new SortedList<Item, string>((item, key) => compareText(item.key, key));
 
 /** Insertions and deletions of few keys, or of many, so that blocks split and merge. */
 const edits = fc
@@ -91,7 +91,7 @@ test('empty lists share nothing', () => {
 });
 
 test('recency: oldest first, touched last', () => {
-  class Node implements Linked<Node> {
+  class Node implements LruNode<Node> {
     older: Node | null = null;
     newer: Node | null = null;
     readonly name: string;
@@ -99,7 +99,7 @@ test('recency: oldest first, touched last', () => {
       this.name = name;
     }
   }
-  const queue = new Recency<Node>();
+  const queue = new LruList<Node>();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => new Node(name)) as [Node, Node, Node];
   const names = () => [...queue.values()].map(({ name }) => name).join('');
   for (const node of [a, b, c]) queue.add(node);

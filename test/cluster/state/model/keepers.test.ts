@@ -1,7 +1,7 @@
 // Keepers of groups: who they are, which copies they may give up, and what they and the owners of files are told.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KEPT_FACTOR } from '../../../../cluster/state/base/limits.ts';
+import { KEEPER_QUOTA_FACTOR } from '../../../../cluster/state/base/limits.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../../../cluster/state/queries/copy-queries.ts';
 import { locateFile } from '../../../../cluster/state/queries/locating.ts';
 import type { PageParams } from '../../../../cluster/state/queries/queries.ts';
@@ -158,7 +158,7 @@ test('whoever keeps groups may have more files than others', () => {
   const world = team();
   world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 1 });
   refused(world.share('bob', 'g', 'second'), 'FORBIDDEN');
-  for (let i = 1; i < KEPT_FACTOR; i++) ok(world.share('kim', 'g', `${i}`));
+  for (let i = 1; i < KEEPER_QUOTA_FACTOR; i++) ok(world.share('kim', 'g', `${i}`));
   refused(world.share('kim', 'g', 'too many'), 'FORBIDDEN');
 });
 

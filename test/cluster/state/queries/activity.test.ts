@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import Database, { type Statement } from 'better-sqlite3';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ActivityFeed, type Shown } from '../../../../cli/render/activity-feed.ts';
+import { ActivityFeed, type FeedState } from '../../../../cli/render/activity-feed.ts';
 import { describeBurst } from '../../../../cli/render/bursts.ts';
 import { listActivity, listRecent } from '../../../../cluster/state/queries/activity-queries.ts';
 import { browse } from '../../../../cluster/state/queries/browse-queries.ts';
@@ -21,7 +21,7 @@ import { fingerprintOf, ok, World } from '../world.ts';
 const G = { group_id: 'g' };
 const ALL = { ...G, before: null, after: null, user_id: null, directory: '' };
 
-const wordsOf = ({ lines }: Shown): string[] =>
+const wordsOf = ({ lines }: FeedState): string[] =>
   lines.filter(({ type }) => type !== 'joined').map((line) => `${line.user_id} ${describeBurst(line, line.isCut)}`);
 
 async function outcomeOf(work: () => unknown): Promise<string> {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
-import { holdPrivateDir } from '../../../../codec/service/private-dir.ts';
+import { lockPrivateDir } from '../../../../codec/service/private-dir.ts';
 import { isLockHeld, tryLock, waitForLock } from '../../../../codec/system/files/process-lock.ts';
 import { safety } from '../../../harness/safety.ts';
 
@@ -24,7 +24,7 @@ test('a lock holds however old it is, and is free as soon as its holder is kille
     await once(holder.stdout, 'data');
     utimesSync(path, 0, 0);
     safety.is(tryLock(path), null);
-    safety.is(holdPrivateDir(directory, { store: join(directory, 'store'), lock: path }), null);
+    safety.is(lockPrivateDir(directory, { store: join(directory, 'store'), lock: path }), null);
     assert.ok(isLockHeld(path));
     const onBusy = (attempts: number) => attempts === 2 && holder.kill('SIGKILL');
     using _lock = await waitForLock(path, { onBusy });

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { renamePatiently } from '../../../../codec/system/files/rename-patiently.ts';
+import { renameWithRetry } from '../../../../codec/system/files/rename-patiently.ts';
 
 const test = suite('renaming a program');
 
@@ -10,7 +10,7 @@ test('only Windows waits, and only for a file that is held', () => {
       if (codes.length > 0) throw Object.assign(new Error(), { code: codes.shift() });
     };
     try {
-      renamePatiently('a', 'b', { system, rename });
+      renameWithRetry('a', 'b', { system, rename });
       return 'renamed';
     } catch (error) {
       return (error as NodeJS.ErrnoException).code!;

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isForAll } from '../../../../codec/system/files/windows-rights.ts';
+import { sddlAllowsEveryone } from '../../../../codec/system/files/windows-rights.ts';
 
 const test = suite('rights on Windows');
 
@@ -16,8 +16,8 @@ test('a file is open when a group of all users is allowed something', () => {
     'D:(A;OICIIO;GA;;;BU)(A;;FA;;;BA)',
     '',
   ];
-  for (const rights of open) assert.ok(isForAll(rights), rights);
-  for (const rights of closed) assert.not(isForAll(rights), rights);
+  for (const rights of open) assert.ok(sddlAllowsEveryone(rights), rights);
+  for (const rights of closed) assert.not(sddlAllowsEveryone(rights), rights);
 });
 
 test.run();

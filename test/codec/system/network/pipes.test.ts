@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { forgetPipe, generatePipe, notePipe, proofOf, readPipe } from '../../../../codec/system/network/pipes.ts';
+import { removePipeFile, generatePipe, writePipeFile, pipeProofOf, readPipeFile } from '../../../../codec/system/network/pipes.ts';
 
 const test = suite('pipes');
 
@@ -15,17 +15,17 @@ test('each start has a name that nobody could take first, and a key that only it
     const dead = generatePipe(socket);
     const pipe = generatePipe(socket);
     assert.is.not(dead.name, pipe.name);
-    notePipe(socket, dead);
-    notePipe(socket, pipe);
-    assert.equal(readPipe(socket), pipe);
+    writePipeFile(socket, dead);
+    writePipeFile(socket, pipe);
+    assert.equal(readPipeFile(socket), pipe);
     assert.is(statSync(socket).mode & 0o777, 0o600);
-    assert.is(proofOf(readPipe(socket), 'a'), proofOf(pipe, 'a'));
-    assert.is.not(proofOf(dead, 'a'), proofOf(pipe, 'a'), 'whoever takes the name of a dead daemon');
-    assert.is.not(proofOf(pipe, 'b'), proofOf(pipe, 'a'));
+    assert.is(pipeProofOf(readPipeFile(socket), 'a'), pipeProofOf(pipe, 'a'));
+    assert.is.not(pipeProofOf(dead, 'a'), pipeProofOf(pipe, 'a'), 'whoever takes the name of a dead daemon');
+    assert.is.not(pipeProofOf(pipe, 'b'), pipeProofOf(pipe, 'a'));
     writeFileSync(socket, '{"name":"/etc/passwd"}');
-    assert.throws(() => readPipe(socket), /does not name a pipe/);
-    forgetPipe(socket);
-    assert.throws(() => readPipe(socket), /ENOENT/);
+    assert.throws(() => readPipeFile(socket), /does not name a pipe/);
+    removePipeFile(socket);
+    assert.throws(() => readPipeFile(socket), /ENOENT/);
   } finally {
     rmSync(directory, { recursive: true });
   }

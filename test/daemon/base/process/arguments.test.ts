@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, isMtError } from '../../../../codec/errors.ts';
 import { parseArguments } from '../../../../daemon/base/process/arguments.ts';
-import { noteStart } from '../../../../daemon/base/process/last-start.ts';
+import { recordStart } from '../../../../daemon/base/process/last-start.ts';
 
 const test = suite('arguments');
 const env = { XDG_STATE_HOME: '/state', XDG_RUNTIME_DIR: '/run/user/1' };
@@ -89,7 +89,7 @@ test('without arguments a daemon is started as it was last', () => {
   const start = (at: number, ...argv: string[]) => {
     const args = parseArguments(argv, here);
     mkdirSync(args.dataDir, { recursive: true });
-    noteStart(here, { ...args.start, at });
+    recordStart(here, { ...args.start, at });
     return args;
   };
   try {

@@ -20,8 +20,8 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
-import { Descent, DirectoryHandle } from '../../../../daemon/base/system/directory-handle.ts';
-import { findOpenDirectory, mayBePlanted, mayOthersWrite } from '../../../../daemon/base/system/other-users.ts';
+import { PathResolver, DirectoryHandle } from '../../../../daemon/base/system/directory-handle.ts';
+import { findInsecureAncestor, mayBePlantedHardLink, mayOthersWrite } from '../../../../daemon/base/system/other-users.ts';
 import { mountRefusal } from '../../../harness/mount.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
 
@@ -56,7 +56,7 @@ testOrSkip(
   noHandles,
   async ({ dir, root, home }) => {
     const held = await DirectoryHandle.open(root);
-    const descent = new Descent(held.root);
+    const descent = new PathResolver(held.root);
     for (const replace of [() => symlinkSync(home, root), () => renameSync(home, root), () => {}]) {
       renameSync(root, join(dir, 'aside'));
       replace();
@@ -76,7 +76,7 @@ test('no link below it is followed, at whatever depth; no descriptor is left', a
   const descriptors = () => readdirSync('/dev/fd').length;
   const before = descriptors();
   const held = await DirectoryHandle.open(root);
-  const descent = new Descent(held.root);
+  const descent = new PathResolver(held.root);
   for (const path of ['a/b/deep', 'a/b', 'a']) {
     assert.is(readFileSync(descent.at('a/b/deep'), 'utf8'), 'shared');
     descent.directory('');
@@ -102,14 +102,14 @@ testOrSkip(test, 'links are followed when it is named, and never again', noHandl
   const held = await DirectoryHandle.open(join(link, 'root'));
   await held.close();
   assert.is(held.path, root);
-  await DirectoryHandle.again(held).then((again) => again.close());
+  await DirectoryHandle.reopen(held).then((again) => again.close());
   renameSync(root, join(dir, 'aside'));
   for (const target of [home, join(dir, 'aside')]) {
     symlinkSync(target, root);
     await refused({ path: root, inode: null });
     // Its user moved it and left a link, or somebody else did.
-    await DirectoryHandle.again(held).then((again) => again.close());
-    const unproven = await DirectoryHandle.again(held, true).then(
+    await DirectoryHandle.reopen(held).then((again) => again.close());
+    const unproven = await DirectoryHandle.reopen(held, true).then(
       (again) => again.close().then(() => 'followed'),
       () => 'refused',
     );
@@ -128,7 +128,7 @@ testOrSkip(test, 'links are followed when it is named, and never again', noHandl
   symlinkSync(home, way);
   await refused(held);
   chmodSync(open, 0o755);
-  await DirectoryHandle.again(held).then((again) => again.close());
+  await DirectoryHandle.reopen(held).then((again) => again.close());
 });
 
 testOrSkip(
@@ -140,16 +140,16 @@ testOrSkip(
     await held.close();
     renameSync(root, join(dir, 'aside'));
     mkdirSync(root);
-    await DirectoryHandle.again(held).then((again) => again.close());
+    await DirectoryHandle.reopen(held).then((again) => again.close());
     chmodSync(dir, 0o777);
     await refused(held);
     chmodSync(dir, 0o1777);
-    await DirectoryHandle.again(held).then((again) => again.close());
+    await DirectoryHandle.reopen(held).then((again) => again.close());
   },
 );
 
-async function refused(held: Parameters<typeof DirectoryHandle.again>[0]): Promise<void> {
-  await DirectoryHandle.again(held).then(
+async function refused(held: Parameters<typeof DirectoryHandle.reopen>[0]): Promise<void> {
+  await DirectoryHandle.reopen(held).then(
     () => assert.unreachable('taken for the one that was held'),
     (error: unknown) => assert.ok(isMtError(error, 'PATH_NOT_FOUND'), String(error)),
   );
@@ -166,20 +166,20 @@ test('who may change names where, and which hard links others may have made', as
   const open = of(0o777);
   const ofLab = of(0o770, own, lab);
   const linked = (mode: number, gid = own) => ({ ...of(mode, own, gid), nlink: 2n });
-  assert.ok(mayBePlanted(linked(0o600), open));
-  assert.ok(mayBePlanted(linked(0o600), ofLab));
-  assert.ok(mayBePlanted(linked(0o640, lab), open));
-  assert.not(mayBePlanted(linked(0o640, lab), ofLab), 'they may read it anyway');
-  assert.not(mayBePlanted(linked(0o644), open));
-  assert.not(mayBePlanted(linked(0o600), of(0o755)), 'nobody else writes there');
-  assert.not(mayBePlanted({ ...linked(0o600), nlink: 1n }, open));
+  assert.ok(mayBePlantedHardLink(linked(0o600), open));
+  assert.ok(mayBePlantedHardLink(linked(0o600), ofLab));
+  assert.ok(mayBePlantedHardLink(linked(0o640, lab), open));
+  assert.not(mayBePlantedHardLink(linked(0o640, lab), ofLab), 'they may read it anyway');
+  assert.not(mayBePlantedHardLink(linked(0o644), open));
+  assert.not(mayBePlantedHardLink(linked(0o600), of(0o755)), 'nobody else writes there');
+  assert.not(mayBePlantedHardLink({ ...linked(0o600), nlink: 1n }, open));
 
   const outer = join(root, 'a');
   const inner = join(root, 'a', 'b');
   chmodSync(inner, 0o777);
-  assert.equal([await findOpenDirectory(inner), await findOpenDirectory(`${inner}/.`)], [null, inner]);
+  assert.equal([await findInsecureAncestor(inner), await findInsecureAncestor(`${inner}/.`)], [null, inner]);
   chmodSync(outer, 0o777);
-  assert.is(await findOpenDirectory(inner), outer);
+  assert.is(await findInsecureAncestor(inner), outer);
 });
 
 testOrSkip(

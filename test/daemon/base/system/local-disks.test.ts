@@ -1,7 +1,7 @@
 // Which directories only this computer writes to.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isLocal } from '../../../../daemon/base/system/local-disks.ts';
+import { isOnLocalFileSystem } from '../../../../daemon/base/system/local-disks.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
 
 const test = suite('local disks');
@@ -11,7 +11,7 @@ testOrSkip(
   'memory is a disk of this computer; what is unknown may be anybody’s',
   onlyOnLinux('/dev/shm and /proc'),
   async () => {
-    assert.equal([await isLocal('/dev/shm'), await isLocal('/proc')], [true, false]);
+    assert.equal([await isOnLocalFileSystem('/dev/shm'), await isOnLocalFileSystem('/proc')], [true, false]);
   },
 );
 

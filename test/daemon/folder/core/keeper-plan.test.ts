@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DAY_MS } from '../../../../codec/time.ts';
 import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
-import { costOf, peakOf } from '../../../../daemon/folder/core/room.ts';
+import { diskUsageOf, peakDiskUsageOf } from '../../../../daemon/folder/core/room.ts';
 import type { Neighbours } from '../../../../daemon/folder/core/shared-disk.ts';
 import { budget } from '../../../harness/budget.ts';
 
@@ -22,7 +22,7 @@ function retired(fileName: string, days: number, more: Partial<Content> = {}): C
 
 function plan(contents: Content[], options: Partial<KeepOptions> = {}) {
   const kept = contents.filter(({ here }) => here === 'kept');
-  const usedBytes = kept.reduce((sum, content) => sum + costOf(content), 0);
+  const usedBytes = kept.reduce((sum, content) => sum + diskUsageOf(content), 0);
   const found = planKeep({ contents, options: { ...ALL, ...options }, usedBytes, nowMs: NOW_MS, salt: 1 });
   const named = ({ fileName, version }: Content) => (version === 1 ? fileName : `${fileName} ${version}`);
   return {
@@ -147,10 +147,10 @@ test('--copies: a download that enough other keepers have made unnecessary frees
 });
 
 test('small files take whole blocks, a directory its size twice while it comes', () => {
-  assert.is(costOf({ sizeBytes: 10, treeBytes: 0 }), 4096);
-  assert.is(costOf({ sizeBytes: 1_000_000, treeBytes: 0 }), 1_000_000);
+  assert.is(diskUsageOf({ sizeBytes: 10, treeBytes: 0 }), 4096);
+  assert.is(diskUsageOf({ sizeBytes: 1_000_000, treeBytes: 0 }), 1_000_000);
   const directory = { sizeBytes: 100 * MB, treeBytes: 320 };
-  assert.is(peakOf(directory), costOf(directory) + directory.sizeBytes);
+  assert.is(peakDiskUsageOf(directory), diskUsageOf(directory) + directory.sizeBytes);
   assert.equal(plan([file('tree', { ...directory })], { roomBytes: 150 * MB }), { ...NOTHING, short: 1 });
 });
 
@@ -163,12 +163,12 @@ test('100,000 files are planned, also when none fits', () => {
   budget('planning 100,000 files', user / 1_000, 5_000, 'CPU ms');
 });
 
-const ALONE: Neighbours = { owedBytes: 0, spareBytes: 0, areLacking: false };
+const ALONE: Neighbours = { requestedBytes: 0, spareBytes: 0, areLacking: false };
 const KEPT = { here: 'kept' } as const;
 
 /** A plan of one of the store's folders, on a disk with this much free space. */
 function planInStore(contents: Content[], freeBytes: number, neighbours: Partial<Neighbours>, deficitBytes = 0) {
-  const usedBytes = contents.filter(({ here }) => here === 'kept').reduce((sum, one) => sum + costOf(one), 0);
+  const usedBytes = contents.filter(({ here }) => here === 'kept').reduce((sum, one) => sum + diskUsageOf(one), 0);
   const options = { ...ALL, roomBytes: usedBytes + freeBytes };
   const input = { contents, options, usedBytes, nowMs: NOW_MS, salt: 1, deficitBytes };
   const { fetch, evict, share } = planKeep({ ...input, neighbours: { ...ALONE, ...neighbours } });
@@ -205,8 +205,8 @@ test('for another group, the store evicts its oldest versions, and none of the l
     retired('oldest', 9, KEPT),
     retired('pinned', 20, { ...KEPT, inSnapshot: true }),
   ];
-  assert.equal(planInStore(contents, 0, { owedBytes: MB }), { fetch: [], evict: ['oldest'], needs: 0, spares: 1 });
-  assert.equal(planInStore(contents, 0, { owedBytes: 9 * MB }).evict, ['oldest', 'older']);
+  assert.equal(planInStore(contents, 0, { requestedBytes: MB }), { fetch: [], evict: ['oldest'], needs: 0, spares: 1 });
+  assert.equal(planInStore(contents, 0, { requestedBytes: 9 * MB }).evict, ['oldest', 'older']);
 });
 
 test('the store does not fetch a spare version into the room that another group waits for', () => {

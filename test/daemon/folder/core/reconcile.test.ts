@@ -13,7 +13,7 @@ import {
   type TreeView,
   UNCONFIRMED,
 } from '../../../../daemon/folder/core/entries.ts';
-import { baseAfterAsking, reconcile } from '../../../../daemon/folder/core/reconcile.ts';
+import { baseAfterQuery, reconcile } from '../../../../daemon/folder/core/reconcile.ts';
 import type { Policy, Step } from '../../../../daemon/folder/core/steps.ts';
 
 const test = suite('reconcile');
@@ -322,7 +322,7 @@ const ASKED: readonly (readonly [Entry, isPast: boolean, string, isGroupOlder?: 
 for (const [[base, local, remote], isPast, expected, isGroupOlder] of ASKED) {
   test(`safe first sync: ${base} | ${local} | ${remote}, ${isPast ? 'an old copy' : 'unknown to the group'} → ${expected}`, () => {
     const row = rowOf('f', [base, local, remote]);
-    const asked = baseAfterAsking(row, isPast, (row.remote?.revision ?? 0) - (isGroupOlder ? 0 : 1));
+    const asked = baseAfterQuery(row, isPast, (row.remote?.revision ?? 0) - (isGroupOlder ? 0 : 1));
     assert.is(decide({ f: [base, local, remote, { base: asked }] }), expected);
   });
 }

@@ -6,7 +6,7 @@ import {
   type ArchivedFacts,
   chooseThinned,
   destroyReason,
-  reserveOf,
+  diskReserveOf,
 } from '../../../../daemon/folder/core/retention.ts';
 
 const test = suite('retention');
@@ -16,15 +16,15 @@ const daysAgo = (days: number) => NOW_MS - days * DAY_MS;
 const REPLACED: ArchivedFacts = {
   archivedAtMs: daysAgo(29),
   retiredAtMs: daysAgo(29),
-  fate: 'retired',
+  disposition: 'retired',
   isVerified: true,
   handle: null,
 };
 const OLD = { archivedAtMs: daysAgo(31), retiredAtMs: daysAgo(31) };
 const CURRENT = { retiredAtMs: null };
-const EVICTED = { ...CURRENT, fate: 'evicted' } as const;
+const EVICTED = { ...CURRENT, disposition: 'evicted' } as const;
 const FORGOTTEN = { retiredAtMs: 0 };
-const UNRECEIVED = { ...FORGOTTEN, fate: 'unreceived' } as const;
+const UNRECEIVED = { ...FORGOTTEN, disposition: 'unreceived' } as const;
 const UNWANTED = { isOverLimit: true, isThinned: true };
 
 const CASES: readonly (readonly [string, Partial<ArchivedFacts>, string | null])[] = [
@@ -78,7 +78,7 @@ test('thinning starts above 200 versions, takes forgotten ones first, and spares
 
 test('the reserve is 1 % of the disk, between 4 MiB and 1 GiB', () => {
   assert.equal(
-    [1, 1_000, 1_000_000].map((mib) => reserveOf(mib * 2 ** 20) / 2 ** 20),
+    [1, 1_000, 1_000_000].map((mib) => diskReserveOf(mib * 2 ** 20) / 2 ** 20),
     [4, 10, 1024],
   );
 });

@@ -12,10 +12,10 @@ function keepersWith(disk: SharedDisk, ...archives: number[][]) {
       requestCount: 0,
       canPlan: () => keeper.isRunning,
       requestPlan: () => void keeper.requestCount++,
-      lack: (neededBytes: number) => disk.ask(keeper, { spare: [], neededBytes, isLacking: neededBytes > 0 }),
+      lack: (neededBytes: number) => disk.reportPlan(keeper, { spare: [], neededBytes, isLacking: neededBytes > 0 }),
     };
     const spare = times.map((retiredAtMs) => ({ retiredAtMs, bytes: 10 }));
-    disk.ask(keeper, { spare, neededBytes: 0, isLacking: false });
+    disk.reportPlan(keeper, { spare, neededBytes: 0, isLacking: false });
     return keeper;
   });
 }
@@ -24,14 +24,14 @@ test('the oldest versions of all other groups pay, and each debt is told once', 
   const disk = new SharedDisk();
   const [needy, a, b, c, stopped] = keepersWith(disk, [], [1, 3], [2, 8], [9], [0]);
   stopped.isRunning = false;
-  assert.is(disk.take(needy).spareBytes, 50);
+  assert.is(disk.beginPlan(needy).spareBytes, 50);
   needy.lack(25);
   assert.equal(
     [a, b, c, stopped].map(({ requestCount }) => requestCount),
     [1, 1, 0, 0],
   );
   assert.equal(
-    [a, b, c, a].map((one) => disk.take(one).owedBytes),
+    [a, b, c, a].map((one) => disk.beginPlan(one).requestedBytes),
     [15, 10, 0, 0],
   );
 });
@@ -40,11 +40,11 @@ test('a need that was measured during an eviction is not paid twice', () => {
   const disk = new SharedDisk();
   const [needy, giver] = keepersWith(disk, [], [1, 2]);
   needy.lack(10);
-  assert.equal(disk.take(giver), { owedBytes: 10, spareBytes: 0, areLacking: true });
+  assert.equal(disk.beginPlan(giver), { requestedBytes: 10, spareBytes: 0, areLacking: true });
   needy.lack(10);
-  disk.done(giver);
+  disk.endPlan(giver);
   assert.is(needy.requestCount, 1);
-  assert.is(disk.take(giver).owedBytes, 0);
+  assert.is(disk.beginPlan(giver).requestedBytes, 0);
 });
 
 test('a debt ends with its need', () => {
@@ -52,7 +52,7 @@ test('a debt ends with its need', () => {
   const [needy, giver] = keepersWith(disk, [], [1]);
   needy.lack(10);
   needy.lack(0);
-  assert.is(disk.take(giver).owedBytes, 0);
+  assert.is(disk.beginPlan(giver).requestedBytes, 0);
 });
 
 test.run();

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { type InheritanceSource, inheritanceAt } from '../../../../daemon/folder/rules/inheritance.ts';
 import type { Folder } from '../../../../daemon/folder/service/folder.ts';
-import { sourceOf } from '../../../../daemon/folder/service/inheritance-source.ts';
+import { inheritanceSourceOf } from '../../../../daemon/folder/service/inheritance-source.ts';
 import type { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 
 const test = suite('daemon/folder inheritance');
@@ -36,7 +36,7 @@ test("a rule that the group no longer has is kept after a restore, and not after
     { epoch: 'one', revision: 6, forked: true, expect: [['key']] },
   ]) {
     const client = { read: async () => page } as unknown as TrackerClient;
-    assert.equal((await sourceOf(folder, group, client, {})).keptRules, expect);
+    assert.equal((await inheritanceSourceOf(folder, group, client, {})).keptRules, expect);
   }
 });
 

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../../codec/tracker/tree-rpc.ts';
-import { conflictName, originalOf } from '../../../../daemon/base/system/conflict-name.ts';
+import { conflictName, conflictOriginalOf } from '../../../../daemon/base/system/conflict-name.ts';
 import { isSelected, withDeselected, withSelected } from '../../../../daemon/folder/core/selection.ts';
 import { flawOf, GITIGNORE_BYTES_MAX, parseGitignore } from '../../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../../daemon/folder/rules/ignore.ts';
@@ -223,12 +223,12 @@ test('a conflict copy names its author, takes the next free number, and stays a 
   for (const path of [`${'é'.repeat(125)}.txt`, `a.${'x'.repeat(250)}`])
     assert.is(pathProblem(conflictName(path, bob, free)), null);
   for (const path of ['a.b/plan.txt', '.env', 'a (1).tar.gz'])
-    assert.is(originalOf(conflictName(path, bob, free)), path);
+    assert.is(conflictOriginalOf(conflictName(path, bob, free)), path);
   assert.equal(
-    ['bob', 'draft'].map((word) => originalOf(`plan (${word} 2026-12-25)`, 'bob')),
+    ['bob', 'draft'].map((word) => conflictOriginalOf(`plan (${word} 2026-12-25)`, 'bob')),
     ['plan', null],
   );
-  for (const path of ['plan (1).txt', 'd (bob 2026-12-25)/plan.txt']) assert.is(originalOf(path), null);
+  for (const path of ['plan (1).txt', 'd (bob 2026-12-25)/plan.txt']) assert.is(conflictOriginalOf(path), null);
 });
 
 test('the shortcut past the default rules gives the answer of all rules', () => {

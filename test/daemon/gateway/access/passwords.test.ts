@@ -4,9 +4,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { CheckedPasswords, REFUSED_MS } from '../../../../daemon/gateway/access/passwords.ts';
+import { PasswordCheckCache, REFUSAL_TTL_MS } from '../../../../daemon/gateway/access/passwords.ts';
 import { Guard } from '../../../../daemon/gateway/http/guard.ts';
-import { AT_ONCE } from '../../../../daemon/gateway/http/limits.ts';
+import { CONCURRENCY } from '../../../../daemon/gateway/http/limits.ts';
 
 const test = suite('daemon/gateway passwords');
 test.after.each(() => mock.reset());
@@ -16,7 +16,7 @@ test('a verdict is remembered for its address: a right one while others guess, a
   let askedCount = 0;
   let isThrottled = false;
   mock.method(performance, 'now', () => nowMs);
-  const passwords = new CheckedPasswords<object>();
+  const passwords = new PasswordCheckCache<object>();
   const send = (password: string, visitor = 'home') =>
     passwords
       .check({ subject: 'ann', visitor, password }, async () => {
@@ -30,7 +30,7 @@ test('a verdict is remembered for its address: a right one while others guess, a
         ({ code }) => code,
       );
   await Promise.all(['right', 'old', 'right', 'old'].map((password) => send(password)));
-  nowMs += REFUSED_MS;
+  nowMs += REFUSAL_TTL_MS;
   assert.equal([await send('old'), await send('right'), askedCount], ['BAD_CREDENTIALS', 'in', 2]);
   nowMs += 1;
   assert.equal([await send('old'), askedCount], ['BAD_CREDENTIALS', 3]);
@@ -49,10 +49,10 @@ test("an address's checks queue up to a limit, and do not delay another address"
     startedCount++;
     return gate.promise;
   };
-  const length = AT_ONCE.queuedPasswords.each;
+  const length = CONCURRENCY.queuedPasswords.each;
   const all = Array.from({ length: length + 1 }, () => passwords.use('school', work).catch(({ code }) => code));
   await nextTurn();
-  assert.equal([startedCount, await passwords.use('home', async () => 'in')], [AT_ONCE.passwords.each, 'in']);
+  assert.equal([startedCount, await passwords.use('home', async () => 'in')], [CONCURRENCY.passwords.each, 'in']);
   gate.resolve('in');
   assert.equal(await Promise.all(all), [...Array(length).fill('in'), 'OVERLOADED']);
 });

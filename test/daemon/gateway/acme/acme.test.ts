@@ -13,7 +13,7 @@ import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { CERTIFICATE_FILES, readCertificateStatus } from '../../../../codec/control/acme.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
-import { allowedFrom, limitsAt } from '../../../../daemon/gateway/acme/schedule.ts';
+import { nextOrderAllowedAtMs, limitsAt } from '../../../../daemon/gateway/acme/schedule.ts';
 import { parseArguments } from '../../../../daemon/gateway/process/arguments.ts';
 
 const test = suite('daemon/gateway acme');
@@ -45,7 +45,7 @@ async function startOnce(dataDir = newDataDir()) {
   const stop = new AbortController();
   paths = [];
   const running = renewer.run({ port: 443, setCertificate: () => {}, setChallenge: () => {} }, stop.signal);
-  await renewer.tried;
+  await renewer.firstAttempt;
   stop.abort();
   await running;
   return { ...readCertificateStatus(dataDir)!, certificate: renewer.certificate };
@@ -138,10 +138,10 @@ test('times from a clock that was far ahead delay an attempt by at most their li
   const nowMs = 1e12;
   const aheadMs = 2e12;
   assert.is(
-    allowedFrom(limitsAt({ failed_orders: Array(4).fill(aheadMs), paused_until: null }, nowMs)),
+    nextOrderAllowedAtMs(limitsAt({ failed_orders: Array(4).fill(aheadMs), paused_until: null }, nowMs)),
     nowMs + HOUR_MS,
   );
-  assert.is(allowedFrom(limitsAt({ failed_orders: [], paused_until: aheadMs }, nowMs)), nowMs + 168 * HOUR_MS);
+  assert.is(nextOrderAllowedAtMs(limitsAt({ failed_orders: [], paused_until: aheadMs }, nowMs)), nowMs + 168 * HOUR_MS);
 });
 
 test('a server that is no CA, or is not trusted, is named as the cause', async () => {

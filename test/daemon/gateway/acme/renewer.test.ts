@@ -137,7 +137,7 @@ test('Retry-After is bounded, and a window that is none is refused', async () =>
   const ask = () => fetchRenewalInfo(`${origin}/dir`, certificate, new AbortController().signal);
   for (const [retryAfter, minutes] of Object.entries({ 1: 1, 7200: 120, '': 360, 99999999: 1_440 })) {
     ca.retryAfter = retryAfter;
-    assert.is((await ask())!.askAgainInMs, minutes * 60_000);
+    assert.is((await ask())!.pollAgainInMs, minutes * 60_000);
   }
   for (const window of [{ start: PAST.end, end: PAST.start }, { ...PAST, start: 'soon' }, {}]) {
     ca.window = () => window;

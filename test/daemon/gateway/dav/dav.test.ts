@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert';
 import { formatAppPassword, parseAppPassword } from '../../../../codec/auth/app-password.ts';
 import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import { AliasedListing } from '../../../../daemon/gateway/dav/aliases.ts';
-import { App } from '../../../../daemon/gateway/dav/app.ts';
-import { holds, parseIf } from '../../../../daemon/gateway/dav/if-header.ts';
+import { AppAccess } from '../../../../daemon/gateway/dav/app.ts';
+import { isSatisfied, parseIf } from '../../../../daemon/gateway/dav/if-header.ts';
 import { StagedFiles } from '../../../../daemon/gateway/dav/staged-files.ts';
 import { DAV_LIMITS } from '../../../../daemon/gateway/http/limits.ts';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
@@ -39,7 +39,7 @@ function open({ sizeBytesMax = 128 * MIB, rules = [] as string[] } = {}) {
   const client = { command, registerClient: async () => 'c', identity: {} };
   const view = { user_id: 'ann', group_id: 'g', path: '', former_path: null, team: true, rules };
   const context = { spool, client, log, peers: { addresses: {} } };
-  const app = new App({ context, view, secret: new Uint8Array(16), signal } as never);
+  const app = new AppAccess({ context, view, secret: new Uint8Array(16), signal } as never);
   const files = new StagedFiles(app);
   const put = (path: string, sizeBytes = 1) => {
     const body = async function* () {
@@ -156,7 +156,7 @@ test('a listing shows a numbered file under the name that was asked for, on whic
 });
 
 test('the If header', () => {
-  const isMet = (header: string) => parseIf(header).some((list) => holds(list, { token: 'a:t', etag: '"e"' }));
+  const isMet = (header: string) => parseIf(header).some((list) => isSatisfied(list, { token: 'a:t', etag: '"e"' }));
   for (const header of ['(<a:t>)', '(<a:x>) (["e"])', '</p> (not <a:x> ["e"])']) assert.ok(isMet(header), header);
   for (const header of ['(<a:t> ["x"])', '(Not <a:t>)', '([W/"e"])']) assert.not.ok(isMet(header), header);
   for (const header of [

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Downloads } from '../../../../daemon/gateway/http/downloads.ts';
-import { AT_ONCE, TIMES } from '../../../../daemon/gateway/http/limits.ts';
+import { CONCURRENCY, TIMEOUTS } from '../../../../daemon/gateway/http/limits.ts';
 
 const test = suite('daemon/gateway downloads');
 
@@ -24,14 +24,14 @@ test('a full link refuses visitors until one stalls, and leaves room for other l
       downloads.inSlot(exchange, { kind, id }, work).catch(({ code }) => resolve(code));
     });
   const fill = (id: string, length: number) => Promise.all(Array.from({ length }, () => begin('link', id)));
-  const { each, total } = AT_ONCE.linkDownloads;
+  const { each, total } = CONCURRENCY.linkDownloads;
   const running = await fill('busy', each);
   assert.is(await begin('link', 'busy'), 'OVERLOADED');
   running.push(...(await fill('other', total - each)));
   assert.equal([downloads.runningCount, await begin('link', 'third')], [total, 'OVERLOADED']);
   assert.type(await begin('member', 'ann'), 'object');
 
-  running[7].stalledMs = TIMES.evictableMs;
+  running[7].stalledMs = TIMEOUTS.evictableMs;
   assert.type(await begin('link', 'third'), 'object');
   assert.equal(
     running.filter(({ isCut }) => isCut),

@@ -33,10 +33,10 @@ async function post(texts: readonly string[], { chunkSize, filesMax }: { chunkSi
   };
   const uploads = new LinkUploads({
     links: { open },
-    spool: { accept, requireRoom: () => {}, staging: { totals: () => ({ count: 0, sizeBytes: 0 }), idle: () => [] } },
+    spool: { accept, requireSpace: () => {}, staging: { totals: () => ({ count: 0, sizeBytes: 0 }), idle: () => [] } },
     log: pino({ enabled: false }),
   });
-  const exchange = { request, signal: new AbortController().signal, askForBody: () => {} };
+  const exchange = { request, signal: new AbortController().signal, sendContinue: () => {} };
   const { error } = await uploads.post({ exchange, pass: { secret: new Uint8Array(16) }, link: await open() });
   return { stored, code: error?.code, readBytes };
 }

@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import type { Exchange } from '../../../../daemon/gateway/http/exchange.ts';
-import { TIMES } from '../../../../daemon/gateway/http/limits.ts';
+import { TIMEOUTS } from '../../../../daemon/gateway/http/limits.ts';
 import { HttpServer } from '../../../../daemon/gateway/http/server.ts';
 import { parseCertificate } from '../../../../daemon/gateway/process/certificate.ts';
 import { parseProxies } from '../../../../daemon/gateway/process/proxies.ts';
@@ -44,7 +44,7 @@ test('a client that takes no bytes is cut off after the send timeout, and one th
     // More than the kernel buffers.
     stalled.response.write(Buffer.alloc(64 << 20));
     checkAfter(0);
-    checkAfter(TIMES.sendMs);
+    checkAfter(TIMEOUTS.sendMs);
     assert.equal(cut(), [false, false]);
     checkAfter(1);
     assert.equal(cut(), [true, false]);
@@ -67,7 +67,7 @@ test('a slow body is cut off, unless the gateway is the one that does not read',
     const { request } = await arrival.promise;
     await once(request, 'readable');
     const isCutAfterWindow = () => {
-      nowMs += TIMES.bodyWindowMs + 1;
+      nowMs += TIMEOUTS.bodyWindowMs + 1;
       mock.timers.tick(2_000);
       return request.socket.destroyed;
     };

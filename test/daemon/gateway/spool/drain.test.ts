@@ -1,7 +1,7 @@
 // When an upload may leave the gateway's spool.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reasonToLeave } from '../../../../daemon/gateway/spool/drain.ts';
+import { spoolDeletionReason } from '../../../../daemon/gateway/spool/drain.ts';
 
 const test = suite('daemon/gateway drain');
 const YEAR_MS = 365 * 24 * 3_600_000;
@@ -24,7 +24,7 @@ test('after a year, a published upload leaves only on proof or a purge', () => {
       uploads: [{ stored_at: 1, is_published }],
       ...facts,
     };
-    assert.is(reasonToLeave(content, YEAR_MS), expect, JSON.stringify(content));
+    assert.is(spoolDeletionReason(content, YEAR_MS), expect, JSON.stringify(content));
   }
 });
 

@@ -12,7 +12,7 @@ import * as assert from 'uvu/assert';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Spool } from '../../../../daemon/gateway/spool/spool.ts';
 import { FLUSH_BYTES } from '../../../../daemon/gateway/spool/upload-writer.ts';
-import { hashBytes, hashedFrom } from '../../../../daemon/storage/disk/hash-bytes.ts';
+import { hashBytes, withManifestHash } from '../../../../daemon/storage/disk/hash-bytes.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway early hashes');
@@ -66,7 +66,7 @@ class Upload {
   async finishAndCheck(): Promise<void> {
     await this.sendUpTo(this.content.length);
     const hashes: string[] = [];
-    const publish = async (manifest: Uint8Array) => void hashes.push(hashedFrom(manifest).hash);
+    const publish = async (manifest: Uint8Array) => void hashes.push(withManifestHash(manifest).hash);
     await spool.publishStaged(this.id, { client: { registerClient: async () => 'c' }, publish, signal });
     assert.equal(hashes, [hashBytes(this.content).hash]);
   }
@@ -134,7 +134,7 @@ async function acceptLarge(between: () => Promise<unknown>) {
     await between();
     yield content.subarray(FLUSH_BYTES);
   }
-  const publish = async (manifest: Uint8Array) => void hashes.push(hashedFrom(manifest).hash);
+  const publish = async (manifest: Uint8Array) => void hashes.push(withManifestHash(manifest).hash);
   await spool.accept({ userId: 'ann', groupId: 'g', path: 'b', sizeBytes: content.length, body, publish, signal });
   assert.equal(hashes, [hashBytes(content).hash]);
 }

@@ -12,8 +12,8 @@ import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import { HAS_DIRECTORY_SYNC } from '../../../../codec/system/files/durable.ts';
 import { gatewayFiles, openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Drain } from '../../../../daemon/gateway/spool/drain.ts';
-import { type Incoming, type Publishing, Spool } from '../../../../daemon/gateway/spool/spool.ts';
-import { type NewStaged, STAGED_TTL_MS } from '../../../../daemon/gateway/spool/staging.ts';
+import { type IncomingUpload, type PublishOptions, Spool } from '../../../../daemon/gateway/spool/spool.ts';
+import { type NewStagedFile, STAGED_TTL_MS } from '../../../../daemon/gateway/spool/staging.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway spool');
@@ -25,7 +25,7 @@ interface Fixture {
   readonly spool: Spool;
   /** The texts of the spool's files. */
   stored(): string[];
-  accept(text: string, publish?: Incoming['publish']): Promise<unknown>;
+  accept(text: string, publish?: IncomingUpload['publish']): Promise<unknown>;
 }
 
 function withSpool(body: (fixture: Fixture) => Promise<void>) {
@@ -74,11 +74,11 @@ async function drainOnce(spool: Spool, confirms: () => Promise<boolean>, release
   const drain = new Drain({
     spool,
     log,
-    presence: { nextAnswer },
+    presence: { nextResponse: nextAnswer },
     onStranded: () => {},
-    client: { read, command: release, clock: { surelyMs: Date.now } },
+    client: { read, command: release, clock: { lowerBoundMs: Date.now } },
     peers: { fetcherFor: () => ({ close: () => {} }) },
-    askForProof: async (_fetching, _group, _holder, copies) => {
+    requestProof: async (_fetching, _group, _holder, copies) => {
       const isConfirmed = await confirms();
       return copies.map(() => isConfirmed);
     },
@@ -178,7 +178,7 @@ const PARTIAL = {
   details: '{}',
 } as const;
 
-function stage({ staging }: Spool, text: string, fields: Partial<NewStaged> = {}) {
+function stage({ staging }: Spool, text: string, fields: Partial<NewStagedFile> = {}) {
   const body = () => Readable.from([Buffer.from(text)]);
   return staging.receive({ ...PARTIAL, ...fields }, { sizeBytes: null, body, signal });
 }
@@ -224,7 +224,7 @@ test(
     const client = { registerClient: async () => `c${++clientCount}` };
     const requests: string[] = [];
     const publishWith = (code: ErrorCode | null, which = id) => {
-      const publish: Publishing['publish'] = async (_manifest, { client_id, seq }) => {
+      const publish: PublishOptions['publish'] = async (_manifest, { client_id, seq }) => {
         requests.push(`${client_id}/${seq}`);
         if (code) throw new MtError(code, 'No');
       };
@@ -249,9 +249,9 @@ test(
   withSpool(async ({ spool, stored }) => {
     const [partial] = [await stage(spool, 'partial'), await stage(spool, 'temporary', { kind: 'dav' })];
     await spool.expireStaged(partial.touched_at + STAGED_TTL_MS - 1, signal);
-    assert.is(spool.staging.of('l').length, 2);
+    assert.is(spool.staging.ownedBy('l').length, 2);
     await spool.expireStaged(Date.now() + STAGED_TTL_MS, signal);
-    assert.equal([spool.staging.of('l'), spool.list(undefined, 9).map((one) => one.is_published)], [[], [1]]);
+    assert.equal([spool.staging.ownedBy('l'), spool.list(undefined, 9).map((one) => one.is_published)], [[], [1]]);
     await until(
       'the file is deleted',
       () => readdirSync(dirname(spool.staging.fileOf(partial)), { recursive: true }).length === 2,
@@ -263,9 +263,9 @@ test(
 test(
   'a full spool drops the longest idle partial uploads, if that helps',
   withSpool(async ({ spool: { staging } }) => {
-    const add = (path: string, mib: number, fields: Partial<NewStaged> = {}) =>
+    const add = (path: string, mib: number, fields: Partial<NewStagedFile> = {}) =>
       staging.add({ ...PARTIAL, path, ...fields }, mib * 2 ** 20);
-    const left = () => ['l', 'm'].flatMap((owner) => staging.of(owner).map(({ path }) => path)).join(' ');
+    const left = () => ['l', 'm'].flatMap((owner) => staging.ownedBy(owner).map(({ path }) => path)).join(' ');
     const busy = add('busy', 4);
     for (const path of ['old', 'new']) add(path, 4);
     add('other', 4, { owner: 'm' });
@@ -289,7 +289,7 @@ test(
       heartbeat = Promise.withResolvers();
       return heartbeat.promise;
     };
-    void spool.synced.follow({ nextAnswer });
+    void spool.synced.follow({ nextResponse: nextAnswer });
     const hear = (...synced_groups: string[]) => {
       heartbeat.resolve({ synced_groups } as never);
       return spool.synced.refresh();
@@ -303,7 +303,7 @@ test(
     assert.throws(() => reserve('b', 2), /no computer syncs/);
     assert.ok(spool.staging.get(visitors.id));
 
-    const begun = spool.refreshFor('b', 2 * 2 ** 20).then(() => reserve('b', 2));
+    const begun = spool.refreshSyncedGroups('b', 2 * 2 ** 20).then(() => reserve('b', 2));
     await hear('team', 'b');
     await begun;
     await hear();

@@ -23,10 +23,10 @@ test('a buffer that comes back wakes the first who may have one', () => {
   const held = new Map(users.map((user) => [user, takeAll(pool, user)]));
   const woken: string[] = [];
   for (const user of ['mallory', 'dan']) pool.whenFree(user, () => woken.push(user));
-  pool.give(held.get('ann')!.pop()!, 'ann');
+  pool.release(held.get('ann')!.pop()!, 'ann');
   assert.equal(woken, ['dan']);
   assert.ok(pool.take('dan'));
-  pool.give(held.get('mallory')!.pop()!, 'mallory');
+  pool.release(held.get('mallory')!.pop()!, 'mallory');
   assert.equal(woken, ['dan', 'mallory']);
 });
 

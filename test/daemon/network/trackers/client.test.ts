@@ -20,8 +20,8 @@ import { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 import { dialTracker } from '../../../../daemon/network/trackers/dial-tracker.ts';
 import { makeTrackerPort } from '../../../../daemon/network/trackers/tracker-port.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
-import { SettingsStore } from '../../../../daemon/storage/database/settings-store.ts';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
+import { SettingsTable } from '../../../../daemon/storage/database/settings-store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
 import { timed } from '../../../harness/budget.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
 import { until } from '../../../harness/until.ts';
@@ -56,8 +56,8 @@ interface ClientOptions {
 
 function client(addresses: Address[], options: ClientOptions = {}) {
   const directory = options.directory ?? temporary();
-  const db = openStore(join(directory, 'store.sqlite'));
-  const settings = new SettingsStore(db);
+  const db = openDaemonDatabase(join(directory, 'store.sqlite'));
+  const settings = new SettingsTable(db);
   const trust = new ClusterTrust(settings, options.pins ?? [clusterFingerprint], options.trustFirstUse ?? false);
   const made = new TrackerClient({ identity, trust, settings, addresses });
   made.setSession(SESSION);
@@ -327,7 +327,7 @@ test('a dial that waits in the queue of a slow tracker has more time than one th
   cleanups.push(() => queue.close());
   const at = { host: '127.0.0.1', port: (queue.address() as { port: number }).port };
   const options = { identity, trust: client([address]).trust, signal: new AbortController().signal, patience: 0.1 };
-  const patient = dialTracker(at, { ...options, queuePatience: 100 });
+  const patient = dialTracker(at, { ...options, queueTimeoutFactor: 100 });
   await until('it is queued', () => waiting.length === 1);
   await failsWith('TRACKER_UNREACHABLE', dialTracker(at, options));
   const onward = connect(address).on('error', () => {});
@@ -376,11 +376,11 @@ test('a cluster that is not the pinned one is refused at once, with the fingerpr
 test('a new cluster key counts while the file names the old one, which vouched for it', async () => {
   const keys = [1, 2, 3].map(() => createPublicKey(makeClusterKeyPem()));
   const [old, next, third] = keys.map(fingerprintOf) as [string, string, string];
-  const trusting = (settings: SettingsStore, ...named: string[]) => new ClusterTrust(settings, named, false);
+  const trusting = (settings: SettingsTable, ...named: string[]) => new ClusterTrust(settings, named, false);
   const store = () => {
-    const db = openStore(join(temporary(), 'store.sqlite'));
+    const db = openDaemonDatabase(join(temporary(), 'store.sqlite'));
     cleanups.push(() => db.close());
-    return new SettingsStore(db);
+    return new SettingsTable(db);
   };
   const followed = store();
   trusting(followed, old).accept([keys[0]!, keys[1]!]);

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { encodeManifest, ROW_SIZE } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../../../codec/limits.ts';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
 import { announceShares } from '../../../../daemon/transfers/shares/announcer.ts';
 import { listShares } from '../../../../daemon/transfers/shares/listing.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
@@ -72,7 +72,7 @@ test('its number leaves when the disk has it: else another command could get tha
   Object.assign(prototype, {
     async datasync(this: FileHandle) {
       // Rows that SQLite has written into its log, whether or not that is on the disk.
-      const db = openStore(store);
+      const db = openDaemonDatabase(store);
       const { rows } = db.prepare('SELECT count(*) AS rows FROM outbox').get() as { rows: number };
       db.close();
       await datasync.call(this);
@@ -117,7 +117,7 @@ test('a disk that cannot sync is no answer: nobody is told, and the command goes
     },
   });
   const { shares, outbox } = daemon(directory, [one.address]);
-  shares.giveUp(FILE, new Uint8Array(32));
+  shares.reportCancelled(FILE, new Uint8Array(32));
   await until('it was tried again', () => failures >= 2);
   assert.equal([told, outbox.size], [0, 1]);
   isBroken = false;
@@ -221,7 +221,7 @@ test('trackers without room hear of an ended share when they have some; a new sh
   await failsWith('DISK_FULL', shares.publish(share(directory)));
   assert.equal([shares.find(FILE), outbox.size], [null, 0]);
   asked = 0;
-  shares.giveUp(FILE, new Uint8Array(32));
+  shares.reportCancelled(FILE, new Uint8Array(32));
   await until('it was tried again', () => asked >= 2);
   assert.is(outbox.size, 1);
   isFull = false;
@@ -243,7 +243,7 @@ test('what ended while no tracker heard of it is told in the next session, unles
   const { shares, outbox } = daemon(directory, [one.address]);
   const file = { ...share(directory), fileName: 'again.bin' };
   await shares.publish(file);
-  shares.giveUp(FILE, new Uint8Array(32));
+  shares.reportCancelled(FILE, new Uint8Array(32));
   await shares.stop(file);
   await until('the trackers refused them', () => outbox.size === 0);
   await shares.publish(file);

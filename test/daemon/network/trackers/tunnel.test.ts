@@ -35,9 +35,9 @@ import { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 import { dialTracker } from '../../../../daemon/network/trackers/dial-tracker.ts';
 import { openTunnel } from '../../../../daemon/network/trackers/open-tunnel.ts';
 import { StoredProxy } from '../../../../daemon/network/trackers/proxy.ts';
-import { routesThrough } from '../../../../daemon/network/trackers/routes.ts';
+import { tunnelRoutesOf } from '../../../../daemon/network/trackers/routes.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
-import { SettingsStore } from '../../../../daemon/storage/database/settings-store.ts';
+import { SettingsTable } from '../../../../daemon/storage/database/settings-store.ts';
 import { LocalCluster } from '../../../cluster/in-process.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
@@ -77,8 +77,8 @@ async function listenIn(directory: string, cleanup: AsyncDisposableStack): Promi
   return sockets;
 }
 
-function emptySettings(): SettingsStore {
-  return new SettingsStore(new Database(':memory:').exec('CREATE TABLE settings (key TEXT PRIMARY KEY, value TEXT)'));
+function emptySettings(): SettingsTable {
+  return new SettingsTable(new Database(':memory:').exec('CREATE TABLE settings (key TEXT PRIMARY KEY, value TEXT)'));
 }
 
 function outcomeOf(attempt: Promise<unknown>): Promise<string> {
@@ -109,7 +109,7 @@ test('from loopback too, it gives no open registration, dial-back, trust on firs
   const { session } = await tunnelled.command('login', { ...ann, address }, PATIENT);
   safety.is((await tunnelled.read('dial_back', {}, { ...PATIENT, session })).why, 'this computer uses the tunnel');
 
-  const route = routesThrough(url, { HTTPS_PROXY: '', NO_PROXY: '' })[0]!;
+  const route = tunnelRoutesOf(url, { HTTPS_PROXY: '', NO_PROXY: '' })[0]!;
   const trusting = new ClusterTrust(emptySettings(), [], true);
   safety.match(await outcomeOf(dialTracker(route, { identity, trust: trusting, signal })), 'UNTRUSTED_CLUSTER');
   const operator = await makeIdentity(key, ADMIN_NUMBER);
@@ -271,7 +271,7 @@ test('proxies and web addresses, as people write them', () => {
   ];
   for (const [env, expected] of cases) {
     const { variables } = new StoredProxy(emptySettings(), env);
-    const { proxy } = routesThrough('https://files.example.org', variables)[0]!.tunnel!;
+    const { proxy } = tunnelRoutesOf('https://files.example.org', variables)[0]!.tunnel!;
     assert.is(proxy && 'why' in proxy ? proxy.why : proxy?.origin, expected, JSON.stringify(env));
   }
   assert.is(

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DownloadStore, type NewDownload } from '../../../../daemon/storage/database/download-store.ts';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
+import { DownloadTable, type NewDownload } from '../../../../daemon/storage/database/download-store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
 import { Download } from '../../../../daemon/transfers/download/download.ts';
 
 const test = suite<{ dir: string }>('download store');
@@ -34,22 +34,22 @@ const SOME: NewDownload = {
 
 test('records come back as they were, in order, after the file was closed', async ({ dir }) => {
   const path = join(dir, 'peer.sqlite');
-  const db = openStore(path);
-  const store = new DownloadStore(db);
+  const db = openDaemonDatabase(path);
+  const store = new DownloadTable(db);
   const first = store.add(SOME);
   const second = store.add({ ...SOME, fileName: 'other', peer: 'carol', force: false });
   const paused = store.change(first, { phase: 'paused', reasonCode: 'DISK_FULL', reason: 'no room', inode: 2n ** 60n });
   await store.sync();
   assert.is(db.pragma('synchronous', { simple: true }), 2, 'others write durably');
   db.close();
-  const again = openStore(path);
-  assert.equal(new DownloadStore(again).all(), [paused, second]);
+  const again = openDaemonDatabase(path);
+  assert.equal(new DownloadTable(again).all(), [paused, second]);
   again.close();
 });
 
 test('a settled download leaves its manifest to the share; a number is never used again', ({ dir }) => {
-  const db = openStore(join(dir, 'peer.sqlite'));
-  const store = new DownloadStore(db);
+  const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
+  const store = new DownloadTable(db);
   const record = store.change(store.add(SOME), { phase: 'complete', settled: true, bootId: 'ab' });
   assert.is(store.all()[0]?.manifest.length, 0);
   store.delete(record);
@@ -59,8 +59,8 @@ test('a settled download leaves its manifest to the share; a number is never use
 });
 
 test('no source is needed while the basis is searched', ({ dir }) => {
-  const db = openStore(join(dir, 'peer.sqlite'));
-  const store = new DownloadStore(db);
+  const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
+  const store = new DownloadTable(db);
   const download = new Download({ store } as never, store.add(SOME), 0, null);
   download.noteSources();
   assert.is(download.sourcelessSinceMs, null);
@@ -68,8 +68,8 @@ test('no source is needed while the basis is searched', ({ dir }) => {
 });
 
 test('one download of a file and user', ({ dir }) => {
-  const db = openStore(join(dir, 'peer.sqlite'));
-  const store = new DownloadStore(db);
+  const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
+  const store = new DownloadTable(db);
   store.add(SOME);
   assert.throws(() => store.add(SOME), /UNIQUE/);
   assert.is(store.add({ ...SOME, userId: 'carol' }).userId, 'carol');

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isMtError } from '../../../../codec/errors.ts';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
 
 const test = suite("the daemon's database of a later release");
 
@@ -13,12 +13,12 @@ test('it is refused with its cause, and stays unchanged', () => {
   const directory = mkdtempSync(join(tmpdir(), 'mt-newer-'));
   try {
     const path = join(directory, 'peer.sqlite');
-    const db = openStore(path);
+    const db = openDaemonDatabase(path);
     db.pragma('user_version = 1000');
     db.close();
     const bytes = readFileSync(path);
     assert.throws(
-      () => openStore(path),
+      () => openDaemonDatabase(path),
       (error: unknown) => isMtError(error) && hasCause(error.reason, 'newer_data'),
     );
     assert.ok(readFileSync(path).equals(bytes));

@@ -8,8 +8,8 @@ import * as assert from 'uvu/assert';
 import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
 import { PieceDisk } from '../../../../daemon/storage/disk/piece-disk.ts';
 import { PieceFile } from '../../../../daemon/storage/disk/piece-file.ts';
-import { BLOCKING, BlockingWhileQuick } from '../../../../daemon/storage/disk/piece-io.ts';
-import { type PieceAnswer, PieceJobs } from '../../../../daemon/storage/disk/piece-jobs.ts';
+import { SYNC_IO, AdaptiveIo } from '../../../../daemon/storage/disk/piece-io.ts';
+import { type PieceJobResult, PieceJobs } from '../../../../daemon/storage/disk/piece-jobs.ts';
 import { SlotPool } from '../../../../daemon/storage/disk/slots.ts';
 import { makeFile, manifestOf } from '../../../harness/files.ts';
 
@@ -18,7 +18,7 @@ const SIZE = 100_000;
 const test = suite('piece disk');
 
 const sha256 = (bytes: Buffer) => createHash('sha256').update(bytes).digest();
-const asked = (ask: (onAnswer: (answer: PieceAnswer) => void) => void) => new Promise<PieceAnswer>(ask);
+const asked = (ask: (onAnswer: (answer: PieceJobResult) => void) => void) => new Promise<PieceJobResult>(ask);
 
 for (const [who, fileBytes, isUpdate = false] of [
   ['the main thread', MIB],
@@ -58,9 +58,9 @@ for (const [who, fileBytes, isUpdate = false] of [
       assert.ok((await asked((done) => disk.check(target, place(1), sha256(pieces[1]!), done))).ok);
       assert.is(disk.backlogBytes, 0);
       // In their order, though the second is read back while the third is in memory.
-      disk.follow(follower, part(0), slots[0]!, () => {});
-      disk.follow(follower, part(1), null, () => {});
-      disk.follow(follower, part(2), slots[2]!, () => {});
+      disk.extendHash(follower, part(0), slots[0]!, () => {});
+      disk.extendHash(follower, part(1), null, () => {});
+      disk.extendHash(follower, part(2), slots[2]!, () => {});
       const { digest } = await asked((done) => disk.digest(follower, done));
       const whole = Buffer.concat(pieces);
       assert.equal(Buffer.from(digest!), createHash('sha1').update(whole).digest());
@@ -92,11 +92,11 @@ test('while the verifying thread is behind, the main thread verifies a few piece
   const writtenHere: number[] = [];
   const write = (to: number, bytes: Uint8Array, position: number): number => {
     writtenHere.push(position / MIB);
-    return BLOCKING.write(to, bytes, position);
+    return SYNC_IO.write(to, bytes, position);
   };
-  const target = { fd, map, fileBytes: 1024 * MIB, io: { ...BLOCKING, write } };
+  const target = { fd, map, fileBytes: 1024 * MIB, io: { ...SYNC_IO, write } };
   const pieces = Array.from({ length: 20 }, (_, piece) => Buffer.alloc(MIB, piece));
-  const verify = (bytes: Buffer, mark: number): Promise<PieceAnswer> => {
+  const verify = (bytes: Buffer, mark: number): Promise<PieceJobResult> => {
     const slot = pool.take(MIB)!;
     bytes.copy(slot.bytes);
     return asked((done) => disk.verify(target, { position: mark * MIB, size: MIB, mark }, sha256(bytes), slot, done));
@@ -135,8 +135,8 @@ test('what is read back comes in parts of the size that suits who reads, however
   const io = { readSize: 400, read, write: async () => 0 };
   const jobs = new PieceJobs(new SharedArrayBuffer(0));
   const back = { op: 'follow', follower: 1, fd: 0, at: null, size: 1_000, position: 0 } as const;
-  assert.ok((await jobs.answer(back, io)).ok);
-  const { digest } = await jobs.answer({ op: 'digest', follower: 1 }, io);
+  assert.ok((await jobs.run(back, io)).ok);
+  const { digest } = await jobs.run({ op: 'digest', follower: 1 }, io);
   assert.equal(Buffer.from(digest!), createHash('sha1').update(bytes).digest());
   assert.equal(asked, [400, 400, 400, 100]);
 });
@@ -145,7 +145,7 @@ test('the main thread writes by itself while the disk is quick, and leaves a slo
   const dir = mkdtempSync(join(tmpdir(), 'mt-piece-io-'));
   const fd = openSync(join(dir, 'data'), 'w+');
   const clock = { nowMs: 0, callMs: 0 };
-  const io = new BlockingWhileQuick(() => (clock.nowMs += clock.callMs));
+  const io = new AdaptiveIo(() => (clock.nowMs += clock.callMs));
   let size = 0;
   /** How many of these calls the main thread made by itself. */
   const plainOf = async (count: number, callMs: number): Promise<number> => {
@@ -167,7 +167,7 @@ test('the main thread writes by itself while the disk is quick, and leaves a slo
 test('a disk that may be asleep is woken by the thread pool, and read directly from then on', async () => {
   const fd = openSync(import.meta.filename, 'r');
   let nowMs = 0;
-  const io = new BlockingWhileQuick(() => nowMs);
+  const io = new AdaptiveIo(() => nowMs);
   const areDirect = async (count: number) => {
     const answers = Array.from({ length: count }, () => io.read(fd, new Uint8Array(1), 1, 0));
     await Promise.all(answers);
@@ -189,7 +189,7 @@ test('a reader gets the thread only while it is not behind and has no job of a d
   try {
     const answers = Array.from({ length: 9 }, (_, i) => disk.match(bytes.subarray(i % 2), sha256(bytes)));
     assert.equal(await Promise.all(answers), [true, false, true, false, true, false, true, false, null]);
-    const download = asked((done) => disk.digest(disk.verifier(1024 * MIB), done));
+    const download = asked((done) => disk.digest(disk.startPieceHash(1024 * MIB), done));
     assert.is(disk.match(bytes, sha256(bytes)), null);
     await download;
     assert.is(await disk.match(bytes, sha256(bytes)), true);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bootId } from '../../../../codec/system/process/boot.ts';
-import { doubtful, encodeMap, MAP_HEADER_SIZE, ResumeMap, readMap } from '../../../../daemon/storage/disk/resume.ts';
+import { doubtful, encodeResumeMap, MAP_HEADER_SIZE, ResumeMap, readResumeMap } from '../../../../daemon/storage/disk/resume.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const content = { manifestHash: new Uint8Array(32).fill(5), pieceCount: 10 };
@@ -61,8 +61,8 @@ test('after a power loss only what was synced counts', async ({ dir }) => {
   assert.ok(isSynced);
   mark(path, 8);
   const bytes = readFileSync(path);
-  assert.equal(readMap(bytes, content, bootId()), { verified: [1, 2, 5, 8], candidates: [] });
-  assert.equal(readMap(bytes, content, otherBoot), { verified: [1, 2, 5], candidates: [8] });
+  assert.equal(readResumeMap(bytes, content, bootId()), { verified: [1, 2, 5, 8], candidates: [] });
+  assert.equal(readResumeMap(bytes, content, otherBoot), { verified: [1, 2, 5], candidates: [8] });
   await map.close();
 });
 
@@ -70,14 +70,14 @@ test('in another file than its own every piece is in doubt; in its own, written 
   const owner = Buffer.alloc(16);
   owner.writeBigUInt64BE(OWNER.inode);
   owner.writeBigInt64BE(OWNER.mtimeNs, 8);
-  const bytes = Buffer.concat([encodeMap(content, [1, 2], bootId()), owner]);
+  const bytes = Buffer.concat([encodeResumeMap(content, [1, 2], bootId()), owner]);
   assert.equal(doubtful(bytes, [1, 2], OWNER), []);
   assert.equal(doubtful(bytes, [1, 2], { ...OWNER, inode: 3n }), [1, 2]);
   assert.equal(doubtful(bytes, [1, 2], { ...OWNER, mtimeNs: 6n }), [1, 2]);
   bytes[ResumeMap.position(4)] = 1;
   assert.equal(doubtful(bytes, [1, 2, 4], { ...OWNER, mtimeNs: 9n }), [4]);
   assert.equal(doubtful(bytes, [1, 2, 4], { ...OWNER, inode: 3n }), [1, 2, 4]);
-  assert.equal(doubtful(encodeMap(content, [1, 2], bootId()), [1, 2], OWNER), [1, 2], 'a map of release 0.1.0');
+  assert.equal(doubtful(encodeResumeMap(content, [1, 2], bootId()), [1, 2], OWNER), [1, 2], 'a map of release 0.1.0');
 });
 
 test('a failed sync promises nothing', async ({ dir }) => {
@@ -87,7 +87,7 @@ test('a failed sync promises nothing', async ({ dir }) => {
   map.noteWritten(4);
   await map.sync(() => Promise.reject(new Error('EIO'))).catch(() => {});
   assert.ok(map.hasUnsynced);
-  assert.equal(readMap(readFileSync(path), content, otherBoot), { verified: [], candidates: [4] });
+  assert.equal(readResumeMap(readFileSync(path), content, otherBoot), { verified: [], candidates: [4] });
   await map.close();
 });
 
@@ -98,18 +98,18 @@ test('pieces can be taken back', async ({ dir }) => {
   map.noteWritten(4);
   await map.clear([4]);
   assert.not.ok(map.hasUnsynced);
-  assert.equal(readMap(readFileSync(path), content, bootId()).verified, []);
+  assert.equal(readResumeMap(readFileSync(path), content, bootId()).verified, []);
   await map.close();
 });
 
 test('a map of other content, or no map at all, makes every piece a candidate', () => {
-  const bytes = encodeMap(content, [1, 2], bootId());
-  assert.equal(readMap(bytes, content, bootId()).verified, [1, 2]);
+  const bytes = encodeResumeMap(content, [1, 2], bootId());
+  assert.equal(readResumeMap(bytes, content, bootId()).verified, [1, 2]);
   const other = { ...content, manifestHash: new Uint8Array(32) };
-  assert.is(readMap(bytes, other, bootId()).candidates.length, 10);
+  assert.is(readResumeMap(bytes, other, bootId()).candidates.length, 10);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: MAP_HEADER_SIZE + 20 }), (rubbish) => {
-      const { verified, candidates } = readMap(Buffer.from(rubbish), content, bootId());
+      const { verified, candidates } = readResumeMap(Buffer.from(rubbish), content, bootId());
       assert.equal(verified, []);
       assert.is(candidates.length, 10);
     }),
@@ -118,9 +118,9 @@ test('a map of other content, or no map at all, makes every piece a candidate', 
 
 test('a changed byte of the marks never makes a piece out of nothing certain', () => {
   // 0, 1 and 2 are the only marks; any other byte is a candidate at most.
-  const bytes = encodeMap(content, [], bootId());
+  const bytes = encodeResumeMap(content, [], bootId());
   bytes[MAP_HEADER_SIZE + 6] = 77;
-  assert.equal(readMap(bytes, content, bootId()), { verified: [], candidates: [6] });
+  assert.equal(readResumeMap(bytes, content, bootId()), { verified: [], candidates: [6] });
 });
 
 test.run();

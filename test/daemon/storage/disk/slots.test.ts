@@ -23,10 +23,10 @@ test('no two slots overlap, and all memory comes back', () => {
           assert.ok(isFree, 'it overlaps nothing');
           taken.push(slot);
         } else if (taken.length > 0) {
-          pool.give(taken.splice(which % taken.length, 1)[0]!);
+          pool.release(taken.splice(which % taken.length, 1)[0]!);
         }
       }
-      for (const slot of taken) pool.give(slot);
+      for (const slot of taken) pool.release(slot);
       assert.is(pool.usedBytes, 0);
       for (let i = 0; i < 4; i++) assert.ok(pool.take(SLOT_SIZE_MAX));
       assert.is(pool.take(1), null);
@@ -43,7 +43,7 @@ test('who waits is woken in turn', () => {
   const forgotten = () => woken.push('c');
   pool.whenFree(forgotten);
   pool.forget(forgotten);
-  pool.give(slot);
+  pool.release(slot);
   assert.equal(woken, ['a', 'b']);
 });
 

@@ -7,7 +7,7 @@ import { hexOf } from '../../../../daemon/base/system/hex.ts';
 import { openDataDir } from '../../../../daemon/gateway/process/data-dir.ts';
 import { Spool } from '../../../../daemon/gateway/spool/spool.ts';
 import { hashBytes } from '../../../../daemon/storage/disk/hash-bytes.ts';
-import { Copies } from '../../../../daemon/storage/local-content/copies.ts';
+import { LocalCopies } from '../../../../daemon/storage/local-content/copies.ts';
 import { shareHolder } from '../../../../daemon/transfers/shares/holder.ts';
 import { GROUP, log, withShares } from '../../test-shares.ts';
 
@@ -16,7 +16,7 @@ const test = suite('copies');
 test(
   'a missing, changed or corrupt copy does not hide an intact one',
   withShares(async ({ home, shares, put, record }) => {
-    const copies = new Copies([shareHolder(shares)]);
+    const copies = new LocalCopies([shareHolder(shares)]);
     const all = ['missing', 'changed', 'corrupt', 'intact'].map((name) => put(join(home, name), name, 'text'));
     for (const share of all) await shares.publish(share);
     rmSync(join(home, 'missing'));
@@ -35,7 +35,7 @@ test(
 test(
   'a single share and a download are found by content, in their group only, and confirm nothing',
   withShares(async ({ home, shares, put }) => {
-    const copies = new Copies([shareHolder(shares)]);
+    const copies = new LocalCopies([shareHolder(shares)]);
     const [shared, downloaded] = ['shared', 'downloaded'].map((name) => put(join(home, name), name, name));
     await shares.publish(shared!);
     await shares.addDownloaded(downloaded!);
@@ -67,7 +67,7 @@ test(
         publish: async () => {},
         signal: new AbortController().signal,
       });
-      const copies = new Copies([spool]);
+      const copies = new LocalCopies([spool]);
       for (const purpose of ['own', 'peer'] as const) {
         const content = { groupId: GROUP, manifestHash: Buffer.from(hash, 'hex') };
         const { value: opened } = await copies.open(content, purpose).next();

@@ -20,8 +20,8 @@ import * as assert from 'uvu/assert';
 import { mayBeRemote } from '../../../../codec/system/files/disks.ts';
 import { bootId } from '../../../../codec/system/process/boot.ts';
 import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
-import { encodeMap } from '../../../../daemon/storage/disk/resume.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
+import { encodeResumeMap } from '../../../../daemon/storage/disk/resume.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
@@ -49,7 +49,7 @@ test.after.each(({ world }) => world.close());
 
 /** Puts the record back to where it was before its end. */
 function setBack({ world, bob }: Context, phase: string, bootId: string | null): string {
-  const db = openStore(join(bob.dir, 'peer.sqlite'));
+  const db = openDaemonDatabase(join(bob.dir, 'peer.sqlite'));
   const { id } = db.prepare('SELECT id FROM downloads').get() as { id: number };
   db.prepare('UPDATE downloads SET state = ?, settled = 0, boot_id = ?, manifest = ?').run(
     phase,
@@ -62,13 +62,13 @@ function setBack({ world, bob }: Context, phase: string, bootId: string | null):
 
 function mapOf({ world }: Context, boot: Buffer, synced: readonly number[], written: readonly number[]): Buffer {
   const { hash, manifest } = world.files.get('file')!;
-  const map = encodeMap({ manifestHash: hash, pieceCount: manifest.pieceCount }, synced, boot);
+  const map = encodeResumeMap({ manifestHash: hash, pieceCount: manifest.pieceCount }, synced, boot);
   for (const piece of written) map[64 + piece] = 1;
   return map;
 }
 
 function isSettled({ dir }: TestDaemon): boolean {
-  const db = openStore(join(dir, 'peer.sqlite'));
+  const db = openDaemonDatabase(join(dir, 'peer.sqlite'));
   const { settled } = db.prepare('SELECT settled FROM downloads').get() as { settled: number };
   db.close();
   return settled === 1;

@@ -17,7 +17,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { syncWholeDisk } from '../../../../codec/system/files/durable.ts';
-import { openStore, syncStore, withoutFsync } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase, syncDatabase, withoutFsync } from '../../../../daemon/storage/database/store.ts';
 import { PieceFile, SYNC_INTERVAL_MS } from '../../../../daemon/storage/disk/piece-file.ts';
 import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
@@ -178,11 +178,11 @@ testOrSkip(test, 'a sync program without -f is no failed flush', NO_SYNCFS, asyn
 test('a database does not rely on a WAL whose flush has failed', async ({ bob }) => {
   const path = join(bob.dir, 'own.sqlite');
   const withoutWal = join(bob.dir, 'copy.sqlite');
-  const db = openStore(path);
+  const db = openDaemonDatabase(path);
   withoutFsync(db, () => db.exec('CREATE TABLE late AS SELECT 7'));
   void failOnce('EIO', () => true);
-  assert.is(await syncStore(db).catch((error) => error.code), 'EIO');
-  await syncStore(db);
+  assert.is(await syncDatabase(db).catch((error) => error.code), 'EIO');
+  await syncDatabase(db);
   copyFileSync(path, withoutWal);
   db.close();
   const copy = new Database(withoutWal);

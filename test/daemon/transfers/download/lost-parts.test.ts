@@ -16,7 +16,7 @@ import {
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openStore } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
 import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 
@@ -174,7 +174,7 @@ for (const isAway of [false, true]) {
     const { bob, world } = t;
     writeFileSync(bob.path('mine'), 'stays');
     await bob.stop();
-    const db = openStore(join(bob.dir, 'peer.sqlite'));
+    const db = openDaemonDatabase(join(bob.dir, 'peer.sqlite'));
     db.exec('UPDATE downloads SET is_kept = 1');
     if (isAway) {
       renameSync(join(bob.dir, 'got'), join(world.dir, 'away'));

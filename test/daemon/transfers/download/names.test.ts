@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../../daemon/base/system/directory-handle.ts';
-import { requireNames, trialsFor } from '../../../../daemon/transfers/fetch/swarm/names.ts';
+import { requireSupportedNames, trialsFor } from '../../../../daemon/transfers/fetch/swarm/names.ts';
 
 const test = suite('names at a destination');
 
@@ -29,16 +29,16 @@ test('a disk that takes them all is left as it was; a path that is too long is t
   const path = mkdtempSync(join(tmpdir(), 'mt-names-'));
   const directory = await DirectoryHandle.open(path);
   try {
-    await requireNames(directory, 'f', ['what?', 'name.', 'con', 'README', 'Readme', '中', 'x'.repeat(255)]);
+    await requireSupportedNames(directory, 'f', ['what?', 'name.', 'con', 'README', 'Readme', '中', 'x'.repeat(255)]);
     assert.equal(readdirSync(path), []);
     // Killed in the middle of it: the next attempt clears up.
     const place = hash('sha256', 'f').slice(0, 16);
     mkdirSync(join(path, `.mt-names-${place}.part`));
     writeFileSync(join(path, `.mt-names-${place}.part`, 'README'), '');
-    await requireNames(directory, 'f', ['README', 'Readme']);
+    await requireSupportedNames(directory, 'f', ['README', 'Readme']);
     assert.equal(readdirSync(path), []);
     const deep = Array.from({ length: 20 }, () => 'd'.repeat(250)).join('/');
-    const told = await requireNames(directory, 'f', ['a', deep]).catch((error: unknown) => error);
+    const told = await requireSupportedNames(directory, 'f', ['a', deep]).catch((error: unknown) => error);
     assert.ok(isMtError(told, 'INVALID_NAME'));
     assert.match((told as Error).message, 'is too long below');
   } finally {

@@ -41,7 +41,7 @@ import {
   giveTreeFinalName,
   unpackDownload,
 } from '../../../../daemon/transfers/download/finish-tree.ts';
-import { discardOld, takePlace } from '../../../../daemon/transfers/download/replace.ts';
+import { discardOld, replaceDestination } from '../../../../daemon/transfers/download/replace.ts';
 import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts';
 import { Colleague } from '../../../harness/colleague.ts';
 import { manifestOf } from '../../../harness/files.ts';
@@ -249,7 +249,7 @@ testOrSkip(test, 'a file that is a link every other moment leads nowhere else', 
       const source = await openUpload(report, signal).catch(() => null);
       if (source) assert.is(source.identity.sizeBytes, size);
       await source?.close();
-      const held = await DirectoryHandle.named(out).catch(() => null);
+      const held = await DirectoryHandle.openUserPath(out).catch(() => null);
       if (held) assert.is(held.path, out);
       await held?.close();
     }
@@ -365,7 +365,7 @@ async function contentCame({ partPath }: DownloadRecord): Promise<void> {
 
 async function replaceBy(record: DownloadRecord, name: string): Promise<void> {
   const { ino: inode } = statSync(join(record.destination, '..', name), { bigint: true });
-  await takePlace({ ...record, inode }, 'untouched', name, async () => assert.unreachable('nothing was replaced'));
+  await replaceDestination({ ...record, inode }, 'untouched', name, async () => assert.unreachable('nothing was replaced'));
 }
 
 testOrSkip(

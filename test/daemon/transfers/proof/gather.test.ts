@@ -3,13 +3,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RemoteHolder } from '../../../../daemon/network/flow/folder-ports.ts';
-import type { Claim } from '../../../../daemon/storage/local-content/holder.ts';
-import { gatherProof, type Need } from '../../../../daemon/transfers/proof/gather.ts';
+import type { CopyClaim } from '../../../../daemon/storage/local-content/holder.ts';
+import { gatherProof, type ProofRequirement } from '../../../../daemon/transfers/proof/gather.ts';
 
 const test = suite('proof');
 
 /** @param holders of all contents: the paths that each confirms, or `older`. */
-async function gather(needs: readonly Need[], holders: Record<string, readonly string[] | 'older'>) {
+async function gather(needs: readonly ProofRequirement[], holders: Record<string, readonly string[] | 'older'>) {
   const asked: string[] = [];
   const names = Object.keys(holders);
   const items = needs.map((_, index) => index);
@@ -18,19 +18,19 @@ async function gather(needs: readonly Need[], holders: Record<string, readonly s
     copies: needs.map(() => names.length),
     holders: names.map((fingerprint) => ({ peer: { fingerprint }, items })),
   };
-  const ask = async ({ peer }: RemoteHolder, copies: readonly Claim[]) => {
+  const ask = async ({ peer }: RemoteHolder, copies: readonly CopyClaim[]) => {
     const has = holders[peer.fingerprint];
     asked.push(`${peer.fingerprint} ${copies.map(({ path }) => path)}`);
     return has === 'older' ? has : copies.map(({ path }) => has.includes(path!));
   };
-  const { commit, verdicts } = await gatherProof({ nowMs: () => 0, locate: async () => located as never, ask }, needs);
+  const { commit, verdicts } = await gatherProof({ nowMs: () => 0, locate: async () => located as never, confirm: ask }, needs);
   const shown = [...verdicts.values()].map((by) =>
     typeof by === 'string' ? by : by.map((index) => commit.confirmers[index]).join(),
   );
   return { shown, asked };
 }
 
-const need = (paths: string[], others = 1): Need => ({ hash: paths.join(), paths, others });
+const need = (paths: string[], others = 1): ProofRequirement => ({ hash: paths.join(), paths, others });
 
 test('each holder is asked once, and only about what is still open', async () => {
   const { shown, asked } = await gather([need(['a']), need(['b'])], { ann: ['a'], bob: ['a', 'b'], cat: ['a', 'b'] });

@@ -10,7 +10,7 @@ import * as assert from 'uvu/assert';
 import { checkDecoder } from '../../../../cli/doctor/decoder.ts';
 import { systemProgram } from '../../../../codec/system/base/tools.ts';
 import { loadLibc } from '../../../../codec/system/process/libc.ts';
-import { confined, whyUnconfined } from '../../../../daemon/transfers/reader/confinement.ts';
+import { confinedCommand, whyUnconfined } from '../../../../daemon/transfers/reader/confinement.ts';
 import { convertHeic } from '../../../../daemon/transfers/reader/heic.ts';
 import { safety } from '../../../harness/safety.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
@@ -87,7 +87,7 @@ testOrSkip(test, 'a decoder that cannot start confined runs as before, and the d
 });
 
 testOrSkip(test, 'without koffi the program does not run, and the reason is told', onlyOnLinux('Landlock'), () => {
-  const [node, ...words] = confined([systemProgram('touch'), 'ran']);
+  const [node, ...words] = confinedCommand([systemProgram('touch'), 'ran']);
   const { status, stderr } = spawnSync(node, ['--no-addons', ...words], { cwd: directory, encoding: 'utf8' });
   assert.equal([status, stderr], [125, 'the optional package koffi cannot be loaded']);
   safety.not.ok(existsSync(join(directory, 'ran')));

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findEntry, listDirectory } from '../../../../cluster/state/queries/path-queries.ts';
-import { pagesIn } from '../../../../codec/content/file-tree.ts';
+import { directoryPages } from '../../../../codec/content/file-tree.ts';
 import { isBelow, pathOfFileName } from '../../../../codec/group-path.ts';
 import { GroupTree } from '../../../../daemon/transfers/reader/group-tree.ts';
 import { TestFolder } from '../../../cluster/state/folder.ts';
@@ -33,7 +33,7 @@ function treeOf(entries: readonly string[], root = '') {
 /** Each file's path in the tree, and in the group. */
 async function filesOf(tree: GroupTree, directory = ''): Promise<Record<string, string>> {
   const files = {};
-  for await (const { nodes } of pagesIn(tree, directory, signal)) {
+  for await (const { nodes } of directoryPages(tree, directory, signal)) {
     for (const node of nodes) {
       assert.equal(await tree.find(node.path, signal), node);
       Object.assign(

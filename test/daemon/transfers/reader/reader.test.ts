@@ -17,7 +17,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
-import { SeederLink } from '../../../../daemon/transfers/reader/seeder-link.ts';
+import { SeederConnection } from '../../../../daemon/transfers/reader/seeder-link.ts';
 import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { mountRefusal, withMount } from '../../../harness/mount.ts';
@@ -242,14 +242,14 @@ test(
 test(
   'a piece arrives in one frame',
   inScene(async (scene) => {
-    const { onBlockEnd } = SeederLink.prototype;
+    const { onBlockEnd } = SeederConnection.prototype;
     const sizes: number[] = [];
-    SeederLink.prototype.onBlockEnd = function (link, header) {
+    SeederConnection.prototype.onBlockEnd = function (link, header) {
       sizes.push(header.size);
       onBlockEnd.call(this, link, header);
     };
     scene.publish(2 * MIB, MIB);
-    await scene.cost().finally(() => (SeederLink.prototype.onBlockEnd = onBlockEnd));
+    await scene.cost().finally(() => (SeederConnection.prototype.onBlockEnd = onBlockEnd));
     assert.equal(sizes, [MIB, MIB]);
   }),
 );

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
-import { OnlyHere } from '../../../../daemon/transfers/shares/copies.ts';
+import { OnlyHereCache } from '../../../../daemon/transfers/shares/copies.ts';
 
 const test = suite('copies');
 const PATIENCE = { timeoutMs: 100, signal: new AbortController().signal };
@@ -13,9 +13,9 @@ test('without a tracker the last answer holds, and before there is one, nobody i
     if (answer === null) throw new MtError('NO_QUORUM', 'nobody answers');
     return { only_here: answer, files: [], requests: 1 };
   };
-  const onlyHere = new OnlyHere({ read: read as never });
+  const onlyHere = new OnlyHereCache({ read: read as never });
   const ask = async (user: string | null, shares: number, settings: typeof PATIENCE | null = PATIENCE) =>
-    (await onlyHere.ask(user, shares, settings)).only_here;
+    (await onlyHere.read(user, shares, settings)).only_here;
   assert.is(await ask(null, 7), 0);
   assert.is(await ask('alice', 7), 7);
   answer = 3;

@@ -16,7 +16,7 @@ import { makeTrackerPort } from '../../../../daemon/network/trackers/tracker-por
 import { FileHasher } from '../../../../daemon/storage/disk/hash.ts';
 import { HashPool } from '../../../../daemon/storage/disk/hash-pool.ts';
 import { chooseVersion } from '../../../../daemon/transfers/download/choose-version.ts';
-import { announceShares, forgetRemoved } from '../../../../daemon/transfers/shares/announcer.ts';
+import { announceShares, forgetRemovedShares } from '../../../../daemon/transfers/shares/announcer.ts';
 import { listShares } from '../../../../daemon/transfers/shares/listing.ts';
 import { Uploads } from '../../../../daemon/transfers/shares/upload.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
@@ -185,7 +185,7 @@ test('what is shared while a listing is on its way is not taken for removed; wha
   await shares.publish({ ...first, fileName: 'removed.bin' });
   answer = () => {};
   const asked = answer;
-  const compared = forgetRemoved({ client, shares, log }, new AbortController().signal);
+  const compared = forgetRemovedShares({ client, shares, log }, new AbortController().signal);
   await until('the listing is asked for', () => answer !== asked);
   await shares.publish({ ...first, fileName: 'new.bin' });
   answer(['file.bin']);
@@ -203,7 +203,7 @@ test('a file of the same name and size, in a new group of an old name, is not ta
   });
   const { shares, client } = daemon(directory, [one.address]);
   await shares.publish(share(directory));
-  await forgetRemoved({ client, shares, log }, new AbortController().signal);
+  await forgetRemovedShares({ client, shares, log }, new AbortController().signal);
   assert.equal(await listShares(shares), []);
 });
 
@@ -261,7 +261,7 @@ test('a copy of a removed file outlives a disk that is away, new inode numbers a
   renameSync(`${shared.path}.backup`, shared.path);
   const renumbered = await check();
   assert.equal([renumbered.length, isKept()], [1, true]);
-  versions.moved(renumbered[0]!, shared.path, identityOf(lstatSync(shared.path, { bigint: true })));
+  versions.recordMove(renumbered[0]!, shared.path, identityOf(lstatSync(shared.path, { bigint: true })));
   assert.equal([await check(), versions.shortfalls(), isKept()], [[], [], true]);
 
   writeFileSync(shared.path, 'something else');
@@ -347,7 +347,7 @@ const listedAs = (content: string, version: number) => {
 test('a removed file that was restored while nobody could tell us is a share again', async () => {
   const { client, shares, isKept } = await removed(temporary(), listedAs('content', 1));
   assert.equal(await listShares(shares), []);
-  await forgetRemoved({ client, shares, log }, new AbortController().signal);
+  await forgetRemovedShares({ client, shares, log }, new AbortController().signal);
   assert.is((await listShares(shares))[0]!.state, 'shared');
   assert.not(isKept());
 });
@@ -364,7 +364,7 @@ test('a later version of another file of that name does not make ours an earlier
     const one = await tracker({ share_file: () => ({ new_file: true }), ...answers });
     const { shares, client } = daemon(directory, [one.address]);
     await shares.publish(share(directory));
-    await forgetRemoved({ client, shares, log }, new AbortController().signal);
+    await forgetRemovedShares({ client, shares, log }, new AbortController().signal);
     assert.equal([shares.record(FILE) !== null, shares.newerVersion(FILE)], isVersion ? [true, 2] : [false, null]);
   }
 });
@@ -386,7 +386,7 @@ test('a new version that the trackers took before a crash is served after it; a 
   await before.close();
   const { client, shares } = daemon(directory, [one.address]);
   assert.is(shares.find(FILE, next.manifestHash)?.path, next.path);
-  await forgetRemoved({ client, shares, log }, new AbortController().signal);
+  await forgetRemovedShares({ client, shares, log }, new AbortController().signal);
   assert.equal([shares.find(FILE)?.manifestHash, shares.newerVersion(FILE)], [next.manifestHash, null]);
 });
 
@@ -411,7 +411,7 @@ test('a download that is given up ends no share of the same content, also while 
   renameSync(shared.path, `${shared.path}.away`);
   await shares.checkFile(shares.record(FILE)!);
   assert.is(shares.find(FILE), null);
-  shares.giveUp(FILE, shared.manifestHash);
+  shares.reportCancelled(FILE, shared.manifestHash);
   assert.is(outbox.size, 0);
 });
 

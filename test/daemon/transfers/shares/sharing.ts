@@ -12,10 +12,10 @@ import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
 import { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
-import { OutboxStore } from '../../../../daemon/storage/database/outbox-store.ts';
-import { SettingsStore } from '../../../../daemon/storage/database/settings-store.ts';
-import { type ServableShare, ShareStore } from '../../../../daemon/storage/database/share-store.ts';
-import { openStore, type Sqlite } from '../../../../daemon/storage/database/store.ts';
+import { OutboxTable } from '../../../../daemon/storage/database/outbox-store.ts';
+import { SettingsTable } from '../../../../daemon/storage/database/settings-store.ts';
+import { type ServableShare, ShareTable } from '../../../../daemon/storage/database/share-store.ts';
+import { openDaemonDatabase, type Sqlite } from '../../../../daemon/storage/database/store.ts';
 import { Shares } from '../../../../daemon/transfers/shares/registry.ts';
 import { manifestOf } from '../../../harness/files.ts';
 import { ScriptedTracker } from '../../scripted-tracker.ts';
@@ -60,13 +60,13 @@ export interface SharingPart {
 
 /** The part of a daemon that shares, on a data directory that outlives it. */
 export function daemon(directory: string, addresses: Address[], session: typeof ALICE | null = ALICE): SharingPart {
-  const db = openStore(join(directory, 'store.sqlite'));
-  const settings = new SettingsStore(db);
+  const db = openDaemonDatabase(join(directory, 'store.sqlite'));
+  const settings = new SettingsTable(db);
   const client = new TrackerClient({ identity, trust: new ClusterTrust(settings, [], false), settings, addresses });
-  const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
+  const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
   const stopped: string[] = [];
   const onStopped = ({ fileName }: FileRef) => stopped.push(fileName);
-  const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped });
+  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped });
   client.setSession(session?.token ?? null);
   shares.session = session;
   outbox.start(shares);

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { changesAccess } from '../../../../../cluster/process/supervised.ts';
-import { isUsable } from '../../../../../cluster/state/access/second-factor.ts';
+import { isLoginCodeUsable } from '../../../../../cluster/state/access/second-factor.ts';
 import { LOGIN_CODES_PER_USER_MAX } from '../../../../../cluster/state/base/limits.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
 import { safety } from '../../../../harness/safety.ts';
@@ -52,9 +52,9 @@ test("an operator's code lasts for a day, also while the trackers are off", () =
   const login_code = codeOf('day');
   ok(world.runCluster('issue_login_code', { user_id: 'ann', login_code }));
   const code = world.state.factors.code(login_code.id)!;
-  safety.is(isUsable(world.state, code, world.state.elapsed, world.at + 24 * 3_600_000), false);
+  safety.is(isLoginCodeUsable(world.state, code, world.state.elapsed, world.at + 24 * 3_600_000), false);
   world.passHours(23);
-  assert.ok(isUsable(world.state, code, world.state.elapsed, world.at));
+  assert.ok(isLoginCodeUsable(world.state, code, world.state.elapsed, world.at));
   world.passHours(1);
   refused(logIn(world, 'ann', 'desk', { login_code }), 'INVALID_INVITATION');
 });

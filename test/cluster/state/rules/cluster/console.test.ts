@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { operatorHandlers } from '../../../../../cluster/node/server/console.ts';
-import { requireRole } from '../../../../../cluster/state/access/operator.ts';
+import { requireOperatorRole } from '../../../../../cluster/state/access/operator.ts';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import type { Actor, Applied, CommandType, Payloads } from '../../../../../cluster/state/log/types.ts';
 import { listLinks } from '../../../../../cluster/state/queries/link-listing.ts';
 import { findLink } from '../../../../../cluster/state/queries/link-queries.ts';
-import { NO_VIEWER, planForgetting } from '../../../../../cluster/state/queries/offboarding.ts';
+import { NO_VIEWER, planComputerRetirement } from '../../../../../cluster/state/queries/offboarding.ts';
 import { delegateOf } from '../../../../../cluster/state/rules/accounts/browser-sessions.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import type { TrackerApi } from '../../../../../codec/tracker/tracker-rpc.ts';
@@ -211,7 +211,7 @@ test("the table has every command, and an operator's link or app password has no
   const firm = new Firm();
   const actor = delegateOf(firm.user('ops'), fingerprintOf('ops'));
   safety.throws(
-    () => requireRole(firm.state, actor),
+    () => requireOperatorRole(firm.state, actor),
     (error: unknown) => isMtError(error, 'FORBIDDEN'),
   );
 });
@@ -483,7 +483,7 @@ test('a theft also ends what a browser has made, even a logged-out one, but not 
     if (name === 'closed') ok(firm.as(actor, 'logout', {}));
   }
   const laptop = { ...BOB, fingerprint: fingerprintOf('bob'), stolen: true };
-  const plan = planForgetting(firm.state, firm.user('bob'), laptop, NO_VIEWER);
+  const plan = planComputerRetirement(firm.state, firm.user('bob'), laptop, NO_VIEWER);
   assert.equal([plan.suspended_links, plan.ended_app_passwords], [4, 2]);
   ok(firm.run('ops', 'operator_forget', laptop));
   safety.equal(

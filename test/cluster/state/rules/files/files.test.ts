@@ -193,13 +193,13 @@ test('a sharer whose file is gone is no seeder, one whose file is damaged is a s
   ok(world.share('carol', 'g', 'f'));
   const bob = world.state.sessionsByFingerprint.get(world.actor('bob').fingerprint!)!.id;
   let left = 0;
-  const missingPiecesOf = (session: string, group: string, file: string) =>
+  const servablePiecesOf = (session: string, group: string, file: string) =>
     session === bob && group === 'g' && file === 'f' ? left : null;
   const view = () => {
     const alice = world.actor('alice');
-    const { seeders } = world.files('alice', 'g', ALL, missingPiecesOf).files[0]!;
-    const rows = listSeeders(world.state, alice, { ...F, ...ALL }, () => 0, missingPiecesOf).seeders;
-    const peers = locateFile(world.state, alice, F, missingPiecesOf).peers;
+    const { seeders } = world.files('alice', 'g', ALL, servablePiecesOf).files[0]!;
+    const rows = listSeeders(world.state, alice, { ...F, ...ALL }, () => 0, servablePiecesOf).seeders;
+    const peers = locateFile(world.state, alice, F, servablePiecesOf).peers;
     return [
       seeders,
       rows.map(({ user_id, pieces, complete }) => `${user_id} ${pieces} ${complete}`),

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { payloadOfCommit } from '../../../../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
-import { standingOfBearer } from '../../../../../cluster/state/lookups.ts';
-import { requireApp, scopeOf, statForApp } from '../../../../../cluster/state/queries/app-queries.ts';
+import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
+import { requireAppPassword, scopeOf, statForApp } from '../../../../../cluster/state/queries/app-queries.ts';
 import { listComputers, listOnlyCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { findLinkEntry, linkContent, listLinkDirectory } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
@@ -48,7 +48,7 @@ function make(world: World, secret: string, more: Partial<Payloads['create_app_p
   });
 }
 
-const open = ({ state }: World) => requireApp(state, toHex(secret_hash), state.elapsed);
+const open = ({ state }: World) => requireAppPassword(state, toHex(secret_hash), state.elapsed);
 const edit = (world: World, what: AppEdit) => world.run('gateway', 'app_edit', { secret_hash, edit: what });
 const move = (world: World, path: string, to: string) =>
   edit(world, { op: 'move', path, ...ANY, to, to_expect: 'anything' });
@@ -64,7 +64,7 @@ function standing(world: World): string {
   world.restart();
   assert.is(hashHex(world.state), hash);
   const isKept = world.state.appPasswords.all().length > 0;
-  assert.is(standingOfBearer(world.state, { ...G, ...KEY }), isKept ? 'valid' : 'logged_out');
+  assert.is(ticketBearerStatus(world.state, { ...G, ...KEY }), isKept ? 'valid' : 'logged_out');
   if (isKept) return open(world).root;
   refused(edit(world, { op: 'mkdir', path: 'x' }), 'BAD_CREDENTIALS');
   return 'ended';
@@ -156,7 +156,7 @@ for (const [name, change, expected] of CHANGES) {
 
 test('it expires, also before the log says so', () => {
   const { world } = team({ life_ms: 1_000 });
-  assert.throws(() => requireApp(world.state, toHex(secret_hash), world.state.elapsed + 1_000));
+  assert.throws(() => requireAppPassword(world.state, toHex(secret_hash), world.state.elapsed + 1_000));
   world.passHours(1);
   assert.is(standing(world), 'ended');
 });

@@ -4,17 +4,17 @@ import * as assert from 'uvu/assert';
 import { toHex } from '../../../../../cluster/state/base/bytes.ts';
 import { payloadOfCommit } from '../../../../../cluster/state/log/commit-payload.ts';
 import type { Payloads } from '../../../../../cluster/state/log/types.ts';
-import { standingOfBearer } from '../../../../../cluster/state/lookups.ts';
+import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
 import { listLinkedFiles, listLinks } from '../../../../../cluster/state/queries/link-listing.ts';
 import {
   linkContent,
   listLinkDirectory,
   requireLink,
-  viewOf,
+  linkViewOf,
 } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
-import { checkWhole } from '../../../../../daemon/control/links/link-survey.ts';
+import { finishLinkChecks } from '../../../../../daemon/control/links/link-survey.ts';
 import type { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../folder.ts';
@@ -61,7 +61,7 @@ function standing(world: World, secret: string): string {
   const holder = { ...G, user_id: row?.user_id ?? 'bob', fingerprint: fingerprintOf(secret) };
   const isOpen = row !== undefined && row.state !== 'suspended';
   (isOpen ? assert.not.throws : assert.throws)(() => open(world, secret));
-  assert.is(standingOfBearer(world.state, holder), isOpen ? 'valid' : 'logged_out');
+  assert.is(ticketBearerStatus(world.state, holder), isOpen ? 'valid' : 'logged_out');
   return row ? [row.path, row.suspension ?? (row.state === 'gone' ? 'gone' : [])].flat().join(' ') : 'ended';
 }
 
@@ -254,7 +254,7 @@ test('a fixed link whose version the history has forgotten is gone, not unknown'
   world.passHours(33 * 24);
   assert.is(standing(world, 's'), 'top/pub/a gone');
   assert.throws(
-    () => viewOf(world.state, open(world, 's')),
+    () => linkViewOf(world.state, open(world, 's')),
     (error: unknown) => isMtError(error, 'PATH_NOT_FOUND'),
   );
 });
@@ -289,7 +289,7 @@ for (const [name, change, isPartial] of FORGOTTEN) {
     const { world, ann } = team();
     ok(makeLink(world, 'bob', 's', LONG));
     change(ann, world);
-    assert.not.ok(viewOf(world.state, open(world, 's')).is_partial);
+    assert.not.ok(linkViewOf(world.state, open(world, 's')).is_partial);
     world.passHours(33 * 24);
     standing(world, 's');
     const link = open(world, 's');
@@ -309,7 +309,7 @@ test('a link is partial if thinning hides its file behind a deletion, or if rule
     ann.commit([ann.put('top/pub/a', `v${count}`)]);
     world.at += 60_000;
   }
-  assert.ok(viewOf(world.state, open(world, 's')).is_partial);
+  assert.ok(linkViewOf(world.state, open(world, 's')).is_partial);
 
   const old = new World();
   ok(old.runCluster('upgrade', { version: 4 }));
@@ -317,10 +317,10 @@ test('a link is partial if thinning hides its file behind a deletion, or if rule
   ok(makeLink(old, 'bob', 's', LONG));
   earlier.commit([earlier.remove('top/pub/a')]);
   old.passHours(33 * 24);
-  assert.ok(viewOf(old.state, open(old, 's')).is_partial);
+  assert.ok(linkViewOf(old.state, open(old, 's')).is_partial);
   ok(old.runCluster('upgrade', { version: 5 }));
   standing(old, 's');
-  assert.ok(viewOf(old.state, open(old, 's')).is_partial);
+  assert.ok(linkViewOf(old.state, open(old, 's')).is_partial);
 });
 
 test('a purge ends a fixed link under a later name, and marks only the links that lose a file', () => {
@@ -329,7 +329,7 @@ test('a purge ends a fixed link under a later name, and marks only the links tha
   for (const [secret, path] of Object.entries(paths)) ok(makeLink(world, 'bob', secret, { mode: 'fixed', path }));
   for (const path of ['', 'hr']) ok(makeLink(world, 'bob', `newest ${path}`, { path }));
   const purge = (path: string) => ok(world.run('ann', 'purge', { ...G, path, from: null }));
-  const purged = (secret: string) => viewOf(world.state, open(world, secret)).purged;
+  const purged = (secret: string) => linkViewOf(world.state, open(world, secret)).purged;
   ann.commit([ann.move('top/pub/a', 'c')]);
   ann.commit([ann.remove('c')]);
   purge('c');
@@ -392,11 +392,11 @@ test('a daemon finishes the check of a link that has more files than one listing
   const actor = world.actor('bob');
   // The heartbeats of the only holder say that these files were edited.
   const check = async (isEdited: (name: string) => boolean) => {
-    const missingPiecesOf = (_session: string, _group: string, name: string) => (isEdited(name) ? 0 : null);
-    const { links } = listLinks(world.state, actor, { ...G, from: null, check: true }, missingPiecesOf);
+    const servablePiecesOf = (_session: string, _group: string, name: string) => (isEdited(name) ? 0 : null);
+    const { links } = listLinks(world.state, actor, { ...G, from: null, check: true }, servablePiecesOf);
     const read = async (_method: string, params: Parameters<typeof listLinkedFiles>[2]) =>
-      listLinkedFiles(world.state, actor, params, missingPiecesOf);
-    const [link] = await checkWhole({ read } as unknown as TrackerClient, 'g', links, {});
+      listLinkedFiles(world.state, actor, params, servablePiecesOf);
+    const [link] = await finishLinkChecks({ read } as unknown as TrackerClient, 'g', links, {});
     return [links[0]!.partly_checked, link!.partly_checked, link!.state, link!.gone_files];
   };
   assert.equal(await check((name) => name.endsWith('last')), [true, undefined, 'active', 1]);

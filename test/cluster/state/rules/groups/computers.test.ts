@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RETIREMENTS_PER_GROUP_MAX } from '../../../../../cluster/state/base/limits.ts';
-import { standingOfBearer } from '../../../../../cluster/state/lookups.ts';
+import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
 import { listComputers, listOnlyCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../../../../cluster/state/queries/locating.ts';
 import { listInvitations, listOwnRequests } from '../../../../../cluster/state/queries/queries.ts';
@@ -92,7 +92,7 @@ test('a computer that the owner retired can neither read nor change the group, a
     ];
     for (const read of reads) assert.throws(read, (error: unknown) => isMtError(error, 'FORBIDDEN'));
     assert.equal(listOwnRequests(world.state, actor, ALL).requests, []);
-    assert.is(standingOfBearer(world.state, { ...G, ...LAPTOP }), 'left');
+    assert.is(ticketBearerStatus(world.state, { ...G, ...LAPTOP }), 'left');
     refused(world.run('laptop', 'leave_group', G), 'FORBIDDEN');
     refused(world.run('laptop', 'remove_member', { ...G, user_id: 'cat' }), 'FORBIDDEN');
     assert.is(world.files('laptop', 'h').files.length, 1);

@@ -3,8 +3,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMAND_TYPES } from '../../../../../cluster/state/log/commands.ts';
 import type { Applied } from '../../../../../cluster/state/log/types.ts';
-import { credentials, mayUse } from '../../../../../cluster/state/lookups.ts';
-import { everyGroup, everyUser } from '../../../../../cluster/state/queries/admin-queries.ts';
+import { credentials, mayUseGroup } from '../../../../../cluster/state/lookups.ts';
+import { listGroupsForAdmin, listUsersForAdmin } from '../../../../../cluster/state/queries/admin-queries.ts';
 import { listComputers, listLastCopies } from '../../../../../cluster/state/queries/computer-queries.ts';
 import { listMembers } from '../../../../../cluster/state/queries/queries.ts';
 import { history } from '../../../../../cluster/state/queries/version-queries.ts';
@@ -45,7 +45,7 @@ function withLastCopy() {
 }
 
 function storedIn(world: World): Record<string, string | undefined> {
-  return Object.fromEntries(everyGroup(world.state, ALL).groups.map(({ group_id, stored }) => [group_id, stored]));
+  return Object.fromEntries(listGroupsForAdmin(world.state, ALL).groups.map(({ group_id, stored }) => [group_id, stored]));
 }
 
 function messageOf({ reply }: Applied): string {
@@ -61,7 +61,7 @@ test('a new team group is stored unless its creator declines, and the state surv
   assert.is(hashHex(world.state), hash);
   assert.equal(storedIn(world), { g: 'on', plain: undefined, private: 'off' });
   safety.equal(
-    ['g', 'plain', 'private'].filter((id) => mayUse(world.state, id, world.actor('store'))),
+    ['g', 'plain', 'private'].filter((id) => mayUseGroup(world.state, id, world.actor('store'))),
     ['g'],
   );
   refused(world.runCluster('admit_group', { group_id: 'private' }), 'FORBIDDEN');
@@ -112,8 +112,8 @@ test('its code works once, for an hour, for no person, and a login retires the o
   refused(world.storeLogin('thief', 'late'), 'INVALID_INVITATION');
   ok(world.storeCode('next'));
   ok(world.storeLogin('new store', 'next'));
-  safety.not.ok(mayUse(world.state, 'g', world.actor('store')));
-  assert.ok(mayUse(world.state, 'g', world.actor('new store')));
+  safety.not.ok(mayUseGroup(world.state, 'g', world.actor('store')));
+  assert.ok(mayUseGroup(world.state, 'g', world.actor('new store')));
   assert.equal(ann.copies('a.txt'), ['v1:1']);
 });
 
@@ -143,10 +143,10 @@ test('it is in no list of people, and is marked among the computers', () => {
     ['ann', 'bob'],
   );
   assert.equal(
-    everyUser(state, ALL, 0).users.map(({ user_id }) => user_id),
+    listUsersForAdmin(state, ALL, 0).users.map(({ user_id }) => user_id),
     ['ann', 'bob'],
   );
-  assert.is(everyGroup(state, ALL).groups[0]!.members, 2);
+  assert.is(listGroupsForAdmin(state, ALL).groups[0]!.members, 2);
   assert.not.match(JSON.stringify(history(state, ann, { ...G, ...ALL, file_name: null })), 'server');
   const { computers } = listComputers(state, ann, { ...G, ...ALL });
   assert.equal(
@@ -200,7 +200,7 @@ test('turning it off needs force for its last copies, which stay in the group an
   safety.match(messageOf(refused(world.runCluster('retire_store', { force: false }), 'NEEDS_ATTENTION')), 'a.txt');
   ok(world.run('ann', 'store_group', { ...G, on: false, force: true }));
   world.finishJobs();
-  safety.not.ok(mayUse(world.state, 'g', world.actor('store')));
+  safety.not.ok(mayUseGroup(world.state, 'g', world.actor('store')));
   safety.equal(ann.copies('a.txt'), ['v1:0']);
   assert.ok(listMembers(world.state, world.actor('ann'), { ...G, ...ALL }).was_stored);
   ok(world.run('ann', 'store_group', { ...G, on: true }));

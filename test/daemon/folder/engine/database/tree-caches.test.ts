@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assumedRemote, type Base, NO_LOCAL } from '../../../../../daemon/folder/core/entries.ts';
 import { PENDING } from '../../../../../daemon/folder/core/states.ts';
-import { ArchiveStore } from '../../../../../daemon/folder/engine/database/archive-store.ts';
+import { ArchiveTable } from '../../../../../daemon/folder/engine/database/archive-store.ts';
 import { Contents } from '../../../../../daemon/folder/engine/database/contents.ts';
 import { FolderDb } from '../../../../../daemon/folder/engine/database/folder-db.ts';
 import { hasStoredStamp } from '../../../../../daemon/folder/engine/database/row-codec.ts';
@@ -195,7 +195,7 @@ test('keys above the highest stored one are found once rows have them', () => {
 test('a content that is surely held has a row, also if another content has its key', () => {
   let count = 0;
   afterRandomChanges((trees, _, message) => {
-    for (const hash of trees.surelyHeld(HASHES)) {
+    for (const hash of trees.knownHeld(HASHES)) {
       assert.ok(trees.holding(hash).length > 0, message);
       count++;
     }
@@ -205,7 +205,7 @@ test('a content that is surely held has a row, also if another content has its k
 
 test('a content that is surely absent has no row', () => {
   afterRandomChanges((trees, _, message) => {
-    for (const hash of trees.surelyAbsent(HASHES))
+    for (const hash of trees.knownAbsent(HASHES))
       assert.equal([...trees.holding(hash), ...trees.stalledWith(hash)], [], message);
   });
 });
@@ -214,15 +214,15 @@ test('an archived content is not absent', () => {
   const db = new FolderDb(new Database(':memory:'));
   const contents = new Contents(db);
   const local = { ...NO_LOCAL, content: HASHES[0]! };
-  new ArchiveStore(db, contents).put({
+  new ArchiveTable(db, contents).put({
     name: 'a',
     path: 'a',
     local,
     archivedAtMs: 0,
     isVerified: true,
-    fate: 'retired',
+    disposition: 'retired',
   });
-  assert.equal([...new Trees(db, contents).surelyAbsent(HASHES)], HASHES.slice(1));
+  assert.equal([...new Trees(db, contents).knownAbsent(HASHES)], HASHES.slice(1));
 });
 
 test('recording several claims notices that one lacks its manifest', () => {

@@ -4,12 +4,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FolderDb } from '../../../../../daemon/folder/engine/database/folder-db.ts';
 import { importMarks } from '../../../../../daemon/folder/engine/private/imported-marks.ts';
-import { coverAt, type Mark, originOf } from '../../../../../daemon/folder/engine/private/mark.ts';
+import { coverAt, type PrivateMark, originOf } from '../../../../../daemon/folder/engine/private/mark.ts';
 import { MarkTable } from '../../../../../daemon/folder/engine/private/mark-table.ts';
 
 const test = suite('private marks');
 const DIRECTORY = { inode: '7', birth: '1000' };
-const markOf = (path: string): Mark => ({
+const markOf = (path: string): PrivateMark => ({
   covers: [coverAt(path, false, { source: 'group', rule: '*.o' })],
   isDirectory: false,
 });

@@ -1,14 +1,14 @@
 // When the trackers' notifications reach a folder's engine.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Notifications } from '../../../../../daemon/folder/engine/round/notifications.ts';
+import { NotificationPacer } from '../../../../../daemon/folder/engine/round/notifications.ts';
 
 const test = suite('notifications');
 
 function paced() {
   const [delivered, timers]: [number[], (() => void)[]] = [[], []];
   const clock = { monotonicMs: () => 0, at: (_: number, run: () => void) => timers.push(run) };
-  const notifications = new Notifications(clock as never, (revision) => delivered.push(revision));
+  const notifications = new NotificationPacer(clock as never, (revision) => delivered.push(revision));
   let revision = 0;
   return {
     add(count: number, isBusy: boolean): number[] {

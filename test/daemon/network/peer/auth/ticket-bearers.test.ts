@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { CLOCK_SKEW_MS } from '../../../../../codec/auth/ticket.ts';
 import type { TrackerPort } from '../../../../../daemon/network/flow/ports.ts';
 import { type Revocation, Revocations } from '../../../../../daemon/network/peer/auth/revocations.ts';
-import { type BearerStanding, TicketBearers } from '../../../../../daemon/network/peer/auth/ticket-bearers.ts';
+import { type BearerStatus, TicketBearers } from '../../../../../daemon/network/peer/auth/ticket-bearers.ts';
 
 const test = suite('ticket holders');
 const GAP_ENDED = 1_700_000_000_000;
@@ -12,7 +12,7 @@ const bearer = { user_id: 'bob', fingerprint: 'ab'.repeat(32), group_id: 'lab' }
 
 /** @param madeAtMs by the clock of the tracker that made the ticket. */
 function connectingPeer(madeAtMs: number) {
-  const answer = Promise.withResolvers<BearerStanding[]>();
+  const answer = Promise.withResolvers<BearerStatus[]>();
   const cuts: Revocation[] = [];
   const revocations = new Revocations();
   const trackers = {
@@ -31,7 +31,7 @@ function connectingPeer(madeAtMs: number) {
       () => 'in',
       ({ code }) => code,
     );
-  return { enter, answer: (standing: BearerStanding) => answer.resolve([standing]), cuts };
+  return { enter, answer: (standing: BearerStatus) => answer.resolve([standing]), cuts };
 }
 
 test('a ticket from before the event stream began waits for the trackers', async () => {

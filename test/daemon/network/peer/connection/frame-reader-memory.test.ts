@@ -39,14 +39,14 @@ test('memory is released only when the socket can no longer write to it', () => 
   });
   assert.not.ok(isReleased);
   given.fill(2, 0, 100);
-  reader.taken(100);
+  reader.consume(100);
   assert.ok(isReleased);
   slot.fill(0);
   for (let left = bytes.length - 400; left > 0; ) {
     const buffer = reader.buffer();
     const count = Math.min(left, buffer.length);
     buffer.fill(3, 0, count);
-    reader.taken(count);
+    reader.consume(count);
     left -= count;
   }
   assert.ok(slot.every((byte) => byte === 0));
@@ -69,7 +69,7 @@ test('a link that ends gives its memory back and writes to none', () => {
   reader.end();
   assert.ok(isReleased);
   assert.is.not(reader.buffer().buffer, slot.buffer);
-  assert.is(reader.taken(10), 0);
+  assert.is(reader.consume(10), 0);
 });
 
 test('rubbish and oversized frames are refused before anything is held', () => {

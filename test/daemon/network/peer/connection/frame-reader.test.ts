@@ -70,7 +70,7 @@ function drive(items: Item[], reads: number[], delay: number): Map<number, strin
     const count = Math.min(reads[turn % reads.length]!, given.length, wire.length - at);
     wire.copy(given, 0, at, at + count);
     at += count;
-    reader.taken(count);
+    reader.consume(count);
     given = reader.buffer(); // as a socket does, before anything else happens
     settle();
   }

@@ -15,14 +15,14 @@ import {
 import { encodeCbor } from '../../../../../codec/wire/cbor.ts';
 import { FrameParser } from '../../../../../codec/wire/frames.ts';
 import { peerTlsOptions } from '../../../../../daemon/network/peer/auth/tls.ts';
-import { type LinkOwner, PeerLink } from '../../../../../daemon/network/peer/connection/peer-link.ts';
+import { type ConnectionOwner, PeerConnection } from '../../../../../daemon/network/peer/connection/peer-link.ts';
 import { until } from '../../../../harness/until.ts';
 
 const test = suite('link');
 
 /** An upload link, and the socket of the one who dialled it. */
 async function withLink(
-  work: (link: PeerLink, dialler: TLSSocket) => Promise<void>,
+  work: (link: PeerConnection, dialler: TLSSocket) => Promise<void>,
   rttMs: number | null = 0,
 ): Promise<void> {
   const identity = await makeDaemonIdentity(Date.now());
@@ -33,7 +33,7 @@ async function withLink(
   dialler.on('error', () => {});
   const [socket] = await accepted;
   socket.on('error', () => {});
-  const link = new PeerLink({
+  const link = new PeerConnection({
     role: 'upload',
     socket,
     fingerprint: identity.fingerprint,
@@ -114,7 +114,7 @@ test('a reader that does not read what is said loses its link', async () => {
   await withLink(async (link, dialler) => {
     dialler.pause();
     let why = '';
-    link.owner = { onClose: (_link, error) => (why = error.message) } as Partial<LinkOwner> as LinkOwner;
+    link.owner = { onClose: (_link, error) => (why = error.message) } as Partial<ConnectionOwner> as ConnectionOwner;
     const bytes = new Uint8Array(64 * 1024);
     await until('the link ended', () => {
       for (let i = 0; i < 16; i++) link.send({ type: 'bitfield', bytes });
@@ -127,7 +127,7 @@ test('a reader that does not read what is said loses its link', async () => {
 test('who was dialled measures the round trip before content is in the way, and believes the shortest one', async () => {
   await withLink(async (link, dialler) => {
     const told: number[] = [];
-    link.owner = { onRtt: (_link, rttMs) => told.push(rttMs), onClose: () => {} } as Partial<LinkOwner> as LinkOwner;
+    link.owner = { onRtt: (_link, rttMs) => told.push(rttMs), onClose: () => {} } as Partial<ConnectionOwner> as ConnectionOwner;
     const asked: number[] = [];
     const came: string[] = [];
     const parser = new FrameParser(

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BLOCK_SIZE } from '../../../../../codec/limits.ts';
-import type { LinkWriter } from '../../../../../daemon/network/peer/connection/link-writer.ts';
+import type { SocketWriter } from '../../../../../daemon/network/peer/connection/link-writer.ts';
 import { StripedWriter } from '../../../../../daemon/network/peer/connection/striped-writer.ts';
 
 const test = suite('striped writer');
@@ -16,7 +16,7 @@ function scene() {
       pieces.push(bytes[0]!);
       taken.push(done);
     };
-    return { unsentBlocks: 0, flush() {}, sendContent } as unknown as LinkWriter;
+    return { unsentBlocks: 0, flush() {}, sendContent } as unknown as SocketWriter;
   });
   const stripedWriter = new StripedWriter(main!);
   for (const other of others) stripedWriter.add(other);
@@ -62,11 +62,11 @@ test('the faster a connection, the more it is given: all end at the same time', 
 test('with other receivers only the first is used, unless several are in use', () => {
   const early = scene();
   const late = scene();
-  early.stripedWriter.narrow();
+  early.stripedWriter.useSingleStream();
   for (const { stripedWriter, send } of [early, late]) {
     for (const piece of [1, 2, 3]) send(piece);
     stripedWriter.onArrived(1, true, 0);
-    stripedWriter.narrow();
+    stripedWriter.useSingleStream();
     for (const piece of [4, 5, 6]) send(piece);
   }
   assert.equal(early.given, [[1, 2, 3, 4, 5, 6], [], []]);

@@ -67,22 +67,22 @@ test('every address of the machine is told, the one towards the trackers first',
 
 test('behind a router, its address is told as well; what is the machine’s own is no router', () => {
   const { where, told } = localAddresses(null, { hosts: ['10.0.0.5'] });
-  where.seenFrom(at('10.0.0.5', 50_000));
+  where.setObservedAddress(at('10.0.0.5', 50_000));
   assert.equal(told(), ['10.0.0.5:7']);
-  where.seenFrom(at('203.0.113.9', 50_000));
+  where.setObservedAddress(at('203.0.113.9', 50_000));
   assert.equal(told(), ['10.0.0.5:7', '203.0.113.9:7']);
   where.close();
 });
 
 test('a port that the router passes on is told instead of the one that it might', () => {
   const { where, now, told } = localAddresses(null, { hosts: ['10.0.0.5', 'fd00::5'] });
-  where.seenFrom(at('203.0.113.9', 50_000));
+  where.setObservedAddress(at('203.0.113.9', 50_000));
   const { moves } = now;
   now.mapped = at('203.0.113.9', 40_007);
   where.refresh();
   assert.is(now.moves, moves + 1);
   assert.equal(told().slice(0, 2), ['10.0.0.5:7', '203.0.113.9:40007']);
-  assert.equal(where.outer, now.mapped);
+  assert.equal(where.external, now.mapped);
   where.close();
 });
 
@@ -95,7 +95,7 @@ test('an address that was chosen is all that is told, while the machine has it',
   assert.is(now.opened, 1, 'it would listen again if it could');
   where.close();
   const loopback = localAddresses(at('127.0.0.1'), { hosts: ['10.0.0.5'] });
-  loopback.where.seenFrom(at('203.0.113.9'));
+  loopback.where.setObservedAddress(at('203.0.113.9'));
   assert.equal(loopback.told(), ['127.0.0.1:7']);
   loopback.where.close();
 });

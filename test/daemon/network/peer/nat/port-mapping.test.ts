@@ -5,7 +5,7 @@ import type { Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inRoutes } from '../../../../../codec/system/network/gateway.ts';
+import { parseDefaultGateway } from '../../../../../codec/system/network/gateway.ts';
 import { PortMapping } from '../../../../../daemon/network/peer/nat/port-mapping.ts';
 import { loopbackHost } from '../../../../harness/loopback.ts';
 import { type RouterOptions, serveMapping } from '../../../../harness/nat-pmp.ts';
@@ -120,8 +120,8 @@ test('the default route with the lowest metric leads to the router', () => {
   const far = row('wlan0', '00000000', '0101A8C0', '0003', '0', '0', '600', '00000000');
   const near = row('eth0', '00000000', 'FE01A8C0', '0003', '0', '0', '100', '00000000');
   const lan = row('eth0', '0001A8C0', '00000000', '0001', '0', '0', '100', '00FFFFFF');
-  assert.is(inRoutes([head, far, lan, near, ''].join('\n')), '192.168.1.254');
-  assert.is(inRoutes([head, lan, ''].join('\n')), null);
+  assert.is(parseDefaultGateway([head, far, lan, near, ''].join('\n')), '192.168.1.254');
+  assert.is(parseDefaultGateway([head, lan, ''].join('\n')), null);
 });
 
 test.run();

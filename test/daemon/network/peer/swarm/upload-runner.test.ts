@@ -10,10 +10,10 @@ import { BLOCK_FRAME_HEADER_SIZE } from '../../../../../codec/peer/peer-messages
 import { identityOf } from '../../../../../daemon/base/system/file-identity.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../../../../daemon/network/flow/buffer-pool.ts';
 import { Limiter } from '../../../../../daemon/network/flow/limiter.ts';
-import type { PeerLink } from '../../../../../daemon/network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../../../../daemon/network/peer/connection/peer-link.ts';
 import { UploadRunner } from '../../../../../daemon/network/peer/swarm/upload-runner.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
-import { BlockingWhileQuick } from '../../../../../daemon/storage/disk/piece-io.ts';
+import { AdaptiveIo } from '../../../../../daemon/storage/disk/piece-io.ts';
 import { manifestOf } from '../../../../harness/files.ts';
 import { until } from '../../../../harness/until.ts';
 
@@ -28,7 +28,7 @@ async function open() {
   writeFileSync(path, CONTENT);
   const identity = identityOf(lstatSync(path, { bigint: true }));
   const file = (await PieceFile.openShare(path, { manifest: MANIFEST, manifestHash: new Uint8Array(32) }, identity))!;
-  file.io = new BlockingWhileQuick();
+  file.io = new AdaptiveIo();
   const frames: [piece: number, offset: number, size: number][] = [];
   const [unsent, events]: [(() => void)[], string[]] = [[], []];
   const link = {
@@ -57,7 +57,7 @@ async function open() {
     onContent: () => {},
     report: (event) => 'piece' in event && events.push(`${event.type} ${event.piece}`),
   });
-  runner.linkUp(1, link as unknown as PeerLink);
+  runner.onPeerConnected(1, link as unknown as PeerConnection);
   return {
     path,
     link,

@@ -6,7 +6,7 @@ import { connect, createServer, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeDaemonIdentity, type TlsIdentity } from '../../../../../codec/auth/identity.ts';
-import { openBatchTicket, signBatchTicket } from '../../../../../codec/auth/ticket.ts';
+import { verifyBatchTicket, signBatchTicket } from '../../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../../codec/errors.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
@@ -18,7 +18,7 @@ import {
 } from '../../../../../codec/peer/peer-messages.ts';
 import {
   contentsDigest,
-  LINK_BATCHES_MAX,
+  BATCHES_PER_CONNECTION_MAX,
   RECORD_HEADER_SIZE,
   writeRecordHeader,
 } from '../../../../../codec/tracker/batch.ts';
@@ -84,7 +84,7 @@ test('a batch is sent only under a ticket for exactly its contents, holder and g
   const secret = alice.sync('secret', randomBytes(100));
   const hashes = hashesOf([granted]);
   const ticket = (change: object = {}) => world.batchTicket(hashes, MALLORY, change);
-  const body = openBatchTicket(ticket(), [world.clusterKey], Date.now());
+  const body = verifyBatchTicket(ticket(), [world.clusterKey], Date.now());
   const first = Buffer.of(0x80);
   const cases: [frame: Buffer, refusal: RegExp][] = [
     [batchFrame(1, ticket(), hashesOf([secret]), first), /another file/],
@@ -109,7 +109,7 @@ test('a batch is sent only under a ticket for exactly its contents, holder and g
     [batchFrame(-1, ticket(), hashes, first), /^$/],
     [Buffer.concat([1, 1].map((number) => batchFrame(number, ticket(), hashes, first))), /^$/],
     [
-      Buffer.concat(Array.from({ length: LINK_BATCHES_MAX + 1 }, (_, i) => batchFrame(i, ticket(), hashes, first))),
+      Buffer.concat(Array.from({ length: BATCHES_PER_CONNECTION_MAX + 1 }, (_, i) => batchFrame(i, ticket(), hashes, first))),
       /^$/,
     ],
   ];

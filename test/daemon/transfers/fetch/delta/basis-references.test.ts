@@ -28,7 +28,7 @@ import { SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
 import { scanTree } from '../../../../../daemon/storage/disk/tree/scan.ts';
 import { readTreeIndex } from '../../../../../daemon/storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../../../daemon/storage/disk/tree/tree-source.ts';
-import { requireUnwritten, unpackDownload } from '../../../../../daemon/transfers/download/finish-tree.ts';
+import { requireHardLinksUnchanged, unpackDownload } from '../../../../../daemon/transfers/download/finish-tree.ts';
 import { Basis } from '../../../../../daemon/transfers/fetch/delta/basis.ts';
 import { BasisReferences } from '../../../../../daemon/transfers/fetch/delta/basis-references.ts';
 import { reuseBasis } from '../../../../../daemon/transfers/fetch/delta/reuse.ts';
@@ -118,7 +118,7 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   const fetch = async (pieces: readonly number[]) => {
     fetched.push(...pieces);
     for (const piece of pieces) {
-      const { position, size } = file.place(piece);
+      const { position, size } = file.locate(piece);
       await file.writeAll(after.bytes.subarray(position, position + size), position);
     }
     await checkPieces(file, disk, pieces);
@@ -183,7 +183,7 @@ async function unpack(scene: Scene, willBeRemoved = true): Promise<{ made: strin
     call,
   );
   const made = join(dir, `.mt-7-${Buffer.from(record.manifestHash).toString('hex', 0, 8)}.part`);
-  return { made, check: () => requireUnwritten({ ...record, inode }, unpacked!) };
+  return { made, check: () => requireHardLinksUnchanged({ ...record, inode }, unpacked!) };
 }
 
 const changed = async (work: Promise<unknown>, what: string) =>

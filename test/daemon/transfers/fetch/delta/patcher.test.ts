@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeSignatures } from '../../../../../codec/content/chunk-signatures.ts';
-import type { Parts } from '../../../../../daemon/network/peer/connection/link-messages.ts';
+import type { PieceRanges } from '../../../../../daemon/network/peer/connection/link-messages.ts';
 import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
 import { Patcher } from '../../../../../daemon/transfers/fetch/delta/patcher.ts';
-import type { OnGained } from '../../../../../daemon/transfers/fetch/delta/piece-pipeline.ts';
+import type { OnPieceVerified } from '../../../../../daemon/transfers/fetch/delta/piece-pipeline.ts';
 import { makeFile } from '../../../../harness/files.ts';
 import { openUpdate } from './updates.ts';
 
@@ -50,7 +50,7 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
       const links = {
         describe: async (piece: number) =>
           encodeSignatures(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
-        receive: async (piece: number, into: Buffer, parts: Parts) => {
+        receive: async (piece: number, into: Buffer, parts: PieceRanges) => {
           // Who is given up may still write there.
           assert.is.not(into.buffer, pool.memory);
           for (const [offset, size] of parts) received += bytesOf(piece).copy(into, offset, offset, offset + size);
@@ -60,8 +60,8 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
       const gained: number[] = [];
       try {
         const { signal } = new AbortController();
-        const patcher = new Patcher({ links, old, file, disk, pool, signal });
-        const onGained: OnGained = (piece, _slot, done) => {
+        const patcher = new Patcher({ deltaClient: links, old, file, disk, pool, signal });
+        const onGained: OnPieceVerified = (piece, _slot, done) => {
           gained.push(piece);
           done();
         };

@@ -10,7 +10,7 @@ import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
 import { SLOTS_HELD_MAX } from '../../../../../daemon/storage/disk/whole-hash.ts';
 import { chooseVersion } from '../../../../../daemon/transfers/download/choose-version.ts';
-import { type OnGained, passPieces } from '../../../../../daemon/transfers/fetch/delta/piece-pipeline.ts';
+import { type OnPieceVerified, runPiecePipeline } from '../../../../../daemon/transfers/fetch/delta/piece-pipeline.ts';
 import { reuseBasis } from '../../../../../daemon/transfers/fetch/delta/reuse.ts';
 import { checkPieces } from '../../../../../daemon/transfers/fetch/part-file.ts';
 import { makeFile, manifestOf } from '../../../../harness/files.ts';
@@ -32,13 +32,13 @@ test('what changed is asked for while the rest is copied', async () => {
   after.write('changed', 7 * PIECE + 5);
   const { file, old, partPath } = await openUpdate(disk, { dir, path, after, pieceSize: PIECE });
   const gained: number[] = [];
-  const patch = async (pieces: readonly number[], _runs: unknown, onGained: OnGained) => {
+  const patch = async (pieces: readonly number[], _runs: unknown, onGained: OnPieceVerified) => {
     for (const piece of pieces) await file.writeAll(after.subarray(piece * PIECE, (piece + 1) * PIECE), piece * PIECE);
     const made = await checkPieces(file, disk, pieces);
     for (const piece of made) onGained(piece, null, () => {});
     return made;
   };
-  const fetch = (pieces: readonly number[], onGained: OnGained) => patch(pieces, [], onGained);
+  const fetch = (pieces: readonly number[], onGained: OnPieceVerified) => patch(pieces, [], onGained);
   // No memory is free to copy through.
   const taken = pool.take(SLOT_SIZE_MAX)!;
   try {
@@ -62,7 +62,7 @@ test('what changed is asked for while the rest is copied', async () => {
     });
     await until('the changed piece is there', () => gained.length > 0);
     assert.equal(gained, [7]);
-    pool.give(taken);
+    pool.release(taken);
     await reusing;
     assert.is(gained.length, file.content.manifest.pieceCount);
     assert.ok(readFileSync(partPath).equals(after));
@@ -79,7 +79,7 @@ test('whoever hashes the whole is waited for, so that nothing is read twice', as
   const guesses = Array.from({ length: 100 }, (_, piece) => ({ piece, runs: [] }));
   const held: (() => void)[] = [];
   const gained: number[] = [];
-  const passing = passPieces(guesses, {
+  const passing = runPiecePipeline(guesses, {
     pool,
     file: { place: () => ({ size: PIECE }) } as never,
     read: async () => true,

@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sameFile } from '../../../../../daemon/base/system/file-identity.ts';
-import { nextToScrub, Pacer, rateNow } from '../../../../../daemon/transfers/shares/integrity/scrub-plan.ts';
+import { nextToScrub, Pacer, currentScrubRate } from '../../../../../daemon/transfers/shares/integrity/scrub-plan.ts';
 import {
   CANDIDATES_MAX,
   isSearchDue,
-  likeliest,
+  rankCandidates,
 } from '../../../../../daemon/transfers/shares/integrity/search-plan.ts';
 
 const test = suite('scrub plan');
@@ -43,12 +43,12 @@ test('next is what was asked for, then what was begun, then what is longest unre
 });
 
 test('it keeps its rate, steps aside for transfers, and never stops for good', () => {
-  assert.is(rateNow(settings, 0), 8 * MiB);
-  assert.is(rateNow(settings, 100 * MiB), MiB / 2);
-  assert.is(rateNow({ ...settings, bytesPerS: 128 * 1024 }, 100 * MiB), 64 * 1024);
-  assert.is(rateNow({ ...settings, bytesPerS: 1024 }, 100 * MiB), 1024, 'never more than allowed');
-  assert.is(rateNow({ ...settings, bytesPerS: 0 }, 0), Number.POSITIVE_INFINITY);
-  assert.is(rateNow({ ...settings, bytesPerS: 0 }, 160 * MiB), 10 * MiB);
+  assert.is(currentScrubRate(settings, 0), 8 * MiB);
+  assert.is(currentScrubRate(settings, 100 * MiB), MiB / 2);
+  assert.is(currentScrubRate({ ...settings, bytesPerS: 128 * 1024 }, 100 * MiB), 64 * 1024);
+  assert.is(currentScrubRate({ ...settings, bytesPerS: 1024 }, 100 * MiB), 1024, 'never more than allowed');
+  assert.is(currentScrubRate({ ...settings, bytesPerS: 0 }, 0), Number.POSITIVE_INFINITY);
+  assert.is(currentScrubRate({ ...settings, bytesPerS: 0 }, 160 * MiB), 10 * MiB);
 });
 
 test('the pace holds on average, and follows another rate within a moment', () => {
@@ -93,10 +93,10 @@ test('the likeliest candidates come first, and only so many', () => {
   });
   const found = [file('x', 1n), file('y', 5n), file('f', 2n), file('f', 5n), file('f', 5n, 11), file('f.part', 5n)];
   assert.equal(
-    likeliest([...found, file('f', 5n, 10, true)], lost).map(({ path }) => path),
+    rankCandidates([...found, file('f', 5n, 10, true)], lost).map(({ path }) => path),
     ['/f/5', '/f/2', '/y/5', '/x/1'],
   );
-  assert.is(likeliest(Array(100).fill(file('z', 1n)), lost).length, CANDIDATES_MAX);
+  assert.is(rankCandidates(Array(100).fill(file('z', 1n)), lost).length, CANDIDATES_MAX);
   assert.ok(sameFile({ inode: 1n, sizeBytes: 10, mtimeNs: 5n }, lost));
   assert.not.ok(sameFile({ inode: 1n, sizeBytes: 10, mtimeNs: 6n }, lost), 'an inode that was used again');
 });

@@ -30,10 +30,10 @@ import type { FetchRequest } from '../../../../../daemon/network/flow/ports.ts';
 import { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../../daemon/network/trackers/trust.ts';
-import { OutboxStore } from '../../../../../daemon/storage/database/outbox-store.ts';
-import { SettingsStore } from '../../../../../daemon/storage/database/settings-store.ts';
-import { ShareStore } from '../../../../../daemon/storage/database/share-store.ts';
-import { openStore } from '../../../../../daemon/storage/database/store.ts';
+import { OutboxTable } from '../../../../../daemon/storage/database/outbox-store.ts';
+import { SettingsTable } from '../../../../../daemon/storage/database/settings-store.ts';
+import { ShareTable } from '../../../../../daemon/storage/database/share-store.ts';
+import { openDaemonDatabase } from '../../../../../daemon/storage/database/store.ts';
 import { HashPool } from '../../../../../daemon/storage/disk/hash-pool.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
 import { nearbyFiles } from '../../../../../daemon/transfers/shares/integrity/nearby-files.ts';
@@ -81,12 +81,12 @@ const everybody: Fetch = async ({ partPath, mapPath, manifest, manifestHash: has
 
 /** The part of a daemon that keeps shares, on a directory that outlives it. Its trackers are away. */
 function daemon(directory: string, fetchPieces: Fetch = nobody) {
-  const db = openStore(join(directory, 'store.sqlite'));
-  const settings = new SettingsStore(db);
+  const db = openDaemonDatabase(join(directory, 'store.sqlite'));
+  const settings = new SettingsTable(db);
   const trust = new ClusterTrust(settings, [], false);
   const client = new TrackerClient({ identity, trust, settings, addresses: [{ host: '127.0.0.1', port: 1 }] });
-  const outbox = new Outbox({ db, store: new OutboxStore(db), settings, client, log });
-  const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped: () => {} });
+  const outbox = new Outbox({ db, table: new OutboxTable(db), settings, client, log });
+  const shares = new Shares({ db, table: new ShareTable(db), outbox, log, onStopped: () => {} });
   shares.session = { userId: 'alice', token: 'a'.repeat(32) };
   const pool = new HashPool(1);
   const keeper = new ShareMaintenance({
@@ -193,7 +193,7 @@ test('many shares are chosen, looked at and noted together, not each by itself',
 
   const beganAtMs = Date.now();
   Object.assign(counts, { lists: 0, writes: 0 });
-  scrubber.askForAll();
+  scrubber.requestFullScrub();
   const isRead = () => records().filter(({ scrubbedAtMs }) => scrubbedAtMs >= beganAtMs).length === count - 1;
   await until('all are read but the changed one', isRead);
   await scrubber.close();
@@ -262,7 +262,7 @@ test('a file that its user writes to during the repair is left as it is', async 
   const bytes = readFileSync(path);
   assert.is(bytes.subarray(2 * PIECE + 7, 2 * PIECE + 13).toString(), 'rotten');
   assert.ok(bytes.toString().endsWith(' and an edit'));
-  keeper.scrub.askForAll();
+  keeper.scrub.requestFullScrub();
   assert.is(keeper.scrub.damage().repairing, 0, 'and never tried again');
   assert.is(asked, 1);
 });
