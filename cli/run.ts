@@ -63,7 +63,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
 async function withNearName(error: MtError, line: ResolvedLine, socket: string): Promise<MtError> {
   const [near, { withIdSuggestion: withMeantId }, { daemonLists, daemonFolders, daemonNames }] = await Promise.all([
     import('./help/near-names.ts'),
-    import('./help/meant-ids.ts'),
+    import('./help/id-suggestions.ts'),
     import('./help/daemon-lists.ts'),
   ]);
   const withId = await withMeantId(error, line, daemonNames(socket));

@@ -25,10 +25,10 @@ import { type PersistedPort, ListenPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
-import { PeerServer } from './network/peer/serve/serving.ts';
+import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
-import { DownloadTable } from './storage/database/download-store.ts';
-import type { Sqlite } from './storage/database/store.ts';
+import { DownloadTable } from './storage/database/download-table.ts';
+import type { Sqlite } from './storage/database/database.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
 import type { CopyClaim } from './storage/local-content/holder.ts';
 import type { DownloadContext } from './transfers/download/context.ts';
@@ -40,7 +40,7 @@ import type { FetchContext } from './transfers/fetch/context.ts';
 import { fetchPieces } from './transfers/fetch/piece-fetch.ts';
 import type { StagedDownload } from './transfers/fetch/staged/staged-download.ts';
 import { StagedDownloads } from './transfers/fetch/staged/staged-downloads.ts';
-import { requestProof } from './transfers/proof/asker.ts';
+import { requestProof } from './transfers/proof/requester.ts';
 
 export interface DataPlaneOptions {
   readonly ports: DataPlanePorts;

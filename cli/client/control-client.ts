@@ -7,7 +7,7 @@ import { hasCause, withCause } from '../../codec/causes/causes.ts';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type Advice, isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { defaultPeerDir, ownServerDir, startRecordsDir } from '../../codec/system/base/places.ts';
+import { defaultPeerDir, ownServerDir, startRecordsDir } from '../../codec/system/base/default-paths.ts';
 import { type Pipe, pipeProofOf } from '../../codec/system/network/pipes.ts';
 import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { connectToOwnDaemon } from './own-socket.ts';

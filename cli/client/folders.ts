@@ -7,7 +7,7 @@ import { nullOn } from '../../codec/errors.ts';
 import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
-import { nullOnFailure } from './unanswered.ts';
+import { nullOnFailure } from './null-on-failure.ts';
 
 /** The timeout of optional lookups, so that a status does not wait out an election. */
 const COUNT_MS_MAX = 5_000;

@@ -10,7 +10,7 @@ import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, withCommand } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultTrackerInfoPath, stateDir } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, stateDir } from '../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';

@@ -1,5 +1,5 @@
 // Finds the path of the daemon's socket for a command.
-import { defaultSocket, requireSocketPath } from '../../codec/system/base/places.ts';
+import { defaultSocket, requireSocketPath } from '../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 
 /**

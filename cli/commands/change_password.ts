@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { describeOtherLogins, otherLoggedInComputers } from '../common/still-logged-in.ts';

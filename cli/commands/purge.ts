@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import type { PurgeResult } from '../../codec/control/purge-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, pathArg } from '../input/arguments.ts';

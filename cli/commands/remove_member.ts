@@ -5,7 +5,7 @@ import { LeavingCommand } from '../common/leaving-command.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { lastGroupSentence } from '../render/accounts.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 
 export default class RemoveMember extends LeavingCommand {
   static override description =

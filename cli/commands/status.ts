@@ -1,7 +1,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { foldersIfKnown } from '../client/folders.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { VERSION } from '../client/version.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';

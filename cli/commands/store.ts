@@ -4,7 +4,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { onlyCopyListLines } from '../common/only-copies.ts';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';

@@ -8,7 +8,7 @@ import { requireId } from '../../codec/ids.ts';
 import { describeOtherSync, otherSyncAt } from '../../codec/system/files/other-syncs.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { copiesOf, ignoredUploadsOf, outerGitignoreWarning, unlessTooOld } from '../client/folders.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DIRECTORY_ERRORS } from '../common/error-sets.ts';

@@ -3,7 +3,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMtError } from '../../codec/errors.ts';
-import { defaultPeerDir, dataDirSocket, runtimeSocket, stateDir } from '../../codec/system/base/places.ts';
+import { defaultPeerDir, dataDirSocket, runtimeSocket, stateDir } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import {
   autostartName,

@@ -3,7 +3,7 @@
 import { isMtError } from '../../codec/errors.ts';
 import { unchangedPasswordError } from '../../codec/text/new-password.ts';
 import type { DaemonRpc } from '../client/folders.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { type Password, readPassword, tryPassword } from '../input/passwords.ts';
 
 interface Login {

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import type { RunningDaemonInfo } from '../server/backup.ts';
 import { BaseCommand } from './base-command.ts';
 

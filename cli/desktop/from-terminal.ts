@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { isAtDesktop } from '../../codec/system/desktop/session.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { hasDocument } from '../server/files.ts';
-import { isPermanentPageDeclined, readPermanentPage, startPageWithDaemon } from './address/always.ts';
+import { isPermanentPageDeclined, readPermanentPage, startPageWithDaemon } from './address/permanent-page.ts';
 
 /**
  * Starts the page's process if the user is at a desktop and has not declined it. The command has already done its work,

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn, toMtError } from '../../codec/errors.ts';
-import { startRecordsDir } from '../../codec/system/base/places.ts';
+import { startRecordsDir } from '../../codec/system/base/default-paths.ts';
 import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { openDirectory } from '../../codec/system/desktop/open-file.ts';
 import { adoptDisplay, mustRestartDaemon } from '../../codec/system/desktop/session.ts';
@@ -12,7 +12,7 @@ import type { DaemonClient } from '../client/daemon-client.ts';
 import { startDaemon } from '../client/daemon-process.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { querySupervisor } from '../server/socket.ts';
-import { launchUrlOf, pageFile, readPermanentPage } from './address/always.ts';
+import { launchUrlOf, pageFile, readPermanentPage } from './address/permanent-page.ts';
 import type { MenuAction } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { iconViewOf } from './menu.ts';

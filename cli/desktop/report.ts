@@ -1,7 +1,7 @@
 // The result of `mt desktop status`.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { DaemonRpc } from '../client/folders.ts';
-import { type IconState, iconOfPage } from './address/always.ts';
+import { type IconState, iconOfPage } from './address/permanent-page.ts';
 import { observeDaemon } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
 import { findUpdate, type Update } from './update.ts';

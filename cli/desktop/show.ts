@@ -5,7 +5,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { type DaemonRpc, folderRoots } from '../client/folders.ts';
 import { foldersContaining, pathBelow } from '../input/group-paths.ts';
-import { launchUrlOf, readPermanentPage, startPageWithDaemon } from './address/always.ts';
+import { launchUrlOf, readPermanentPage, startPageWithDaemon } from './address/permanent-page.ts';
 
 /**
  * Opens a local path on the page. Its errors name no file, since they may become notifications.

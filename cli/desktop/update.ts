@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import * as v from 'valibot';
 import { isNewerVersion, PACKAGE_INDEX_NAME, packageIndexSchema } from '../../codec/http/packages.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { stateDir } from '../../codec/system/base/places.ts';
+import { stateDir } from '../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { INDEX_BYTES_MAX } from '../../codec/system/packages/package-directory.ts';

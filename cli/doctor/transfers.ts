@@ -3,7 +3,7 @@
 import { hasCause } from '../../codec/causes/causes.ts';
 import { MTU_DIAGNOSIS, MTU_ADVICE } from '../../codec/causes/unreached.ts';
 import { type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { bad, type Finding, good, howToStartRelay, type PortCheck, warn } from './checks.ts';
 
 /** The most files whose holders are looked up. */

@@ -7,7 +7,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from '../client/control-client.ts';
 import type { CompletionSources } from './candidates.ts';
-import type { NamedIds } from './meant-ids.ts';
+import type { NamedIds } from './id-suggestions.ts';
 
 /** After this long, the user has typed the word anyway. */
 const TIMEOUT_MS = 1_500;

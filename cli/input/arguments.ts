@@ -7,7 +7,7 @@ import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { idSchema } from '../../codec/ids.ts';
-import { homeDir } from '../../codec/system/base/places.ts';
+import { homeDir } from '../../codec/system/base/default-paths.ts';
 import { quoteForShell } from '../render/quoted.ts';
 
 /**

@@ -1,7 +1,7 @@
 // Suggests the path that was probably meant, for commands that take directories too. It lists only the directories on the way.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { DaemonRpc } from '../client/folders.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { childOf, lastNameOf } from '../render/paths.ts';
 import { quoteForShell } from '../render/quoted.ts';
 import { didYouMean } from './did-you-mean.ts';

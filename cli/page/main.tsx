@@ -33,7 +33,7 @@ import {
   start,
   connectionProblem,
   userId,
-} from './state/store.ts';
+} from './state/page-state.ts';
 import { keepPageOnDrop } from './transfers/dropped.ts';
 import { clearQueue } from './transfers/queue.ts';
 import { UploadQueue } from './transfers/queue-view.tsx';
@@ -43,7 +43,7 @@ import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
 import { HomeView } from './views/home.tsx';
 import { UpdateOffer } from './views/program.tsx';
-import { ProblemBanner } from './views/trouble.tsx';
+import { ProblemBanner } from './views/problem-banner.tsx';
 import { Welcome } from './views/welcome.tsx';
 import { Icon, type IconName } from './widgets/icons.tsx';
 import { maskBidiInViews } from './widgets/mask-bidi.ts';

@@ -2,7 +2,7 @@
 // It prints nothing without a terminal or with NO_COLOR.
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { supportsAnsi } from './paint.ts';
+import { supportsAnsi } from './colors.ts';
 import { terminalWidthOf } from './screen.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 import { formatDuration, formatRate, formatSize, percentOf, plural, timeLeftMs } from './units.ts';

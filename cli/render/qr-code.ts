@@ -1,5 +1,5 @@
 // Renders text as a QR code for a terminal.
-import { colorsFor } from './paint.ts';
+import { colorsFor } from './colors.ts';
 
 /**
  * Returns the QR code as dark on light, whatever the terminal's colours, because not every camera reads an inverted

@@ -1,7 +1,7 @@
 // Formats tables without borders that fit the terminal. Untrusted text is escaped here, in one place. The time is
 // linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
 import { escapeForTerminal, isPlainText } from './escape.ts';
-import { colorsFor } from './paint.ts';
+import { colorsFor } from './colors.ts';
 import { columnsOf } from './screen.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 

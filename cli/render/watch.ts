@@ -6,7 +6,7 @@ import { MtError } from '../../codec/errors.ts';
 import { downloadLine } from './downloads.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { supportsAnsi } from './paint.ts';
+import { supportsAnsi } from './colors.ts';
 import { pathOf } from './paths.ts';
 import { formatBar } from './progress.ts';
 import { terminalWidthOf } from './screen.ts';

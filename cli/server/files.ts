@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { ownServerDir, stateDir } from '../../codec/system/base/places.ts';
+import { ownServerDir, stateDir } from '../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, statfsSync } from 'node:fs';
 import { readCertificateStatus } from '../../codec/control/acme.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { stateDir } from '../../codec/system/base/places.ts';
+import { stateDir } from '../../codec/system/base/default-paths.ts';
 import { blockBytesOf, freeBytes } from '../../codec/system/files/disks.ts';
 import { DAY_MS } from '../../codec/time.ts';
 import { formatSize, formatTime } from '../render/units.ts';

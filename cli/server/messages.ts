@@ -1,7 +1,7 @@
 // The messages of `mt server start`: when it is ready, and when a program cannot start.
 import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { ownTrackerDir } from '../../codec/system/base/places.ts';
+import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { seriesOf } from './backup-names.ts';
 import type { LastStart, ServerOptions } from './documents.ts';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import type { Registration } from '../../codec/cluster/admin-api.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { defaultTrackerInfoPath, ownTrackerDir } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import type { NameSubject } from '../../codec/tracker/people-api.ts';
 import { hasDocument, readDocument, removeDocument, writeDocument } from './files.ts';
 import { runMt } from './run-mt.ts';

@@ -16,7 +16,7 @@ import { formatSize, plural } from '../render/units.ts';
 import { logFile, storedOptions } from './files.ts';
 import { type ServerStatus, type ServerWarning, type StoreStatus, RESTART_COMMANDS, errorSentenceOf } from './status.ts';
 import { storeSocketOf } from './store.ts';
-import { nullOnFailure } from '../client/unanswered.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 
 /** The timeout for querying a daemon. The server's status must not wait for a tracker or a disk. */
 const RESPONSE_MS_MAX = 2_000;

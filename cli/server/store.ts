@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { STORE_VARIABLE, type SupervisorRequests, type ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { requireSocketPath, stateDir, defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { requireSocketPath, stateDir, defaultTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { socketPath } from '../client/socket-path.ts';
 import type { ServerOptions } from './documents.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';

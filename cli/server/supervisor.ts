@@ -6,7 +6,7 @@ import { readCertificateStatus } from '../../codec/control/acme.ts';
 import type { ProgramReport } from '../../codec/control/supervision.ts';
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { VERSION } from '../client/version.ts';
 import { adoptDaemon } from './adopt-daemon.ts';

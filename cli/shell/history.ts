@@ -2,7 +2,7 @@
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orNull } from '../../codec/or-null.ts';
-import { stateDir } from '../../codec/system/base/places.ts';
+import { stateDir } from '../../codec/system/base/default-paths.ts';
 import { commandNamed } from '../help/command-table.ts';
 import { quoteForShell } from '../render/quoted.ts';
 

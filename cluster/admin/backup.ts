@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { closing } from '../../codec/closing.ts';
 import { serverBackupSchema } from '../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { ownTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';

@@ -9,7 +9,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { pagesOf } from '../../codec/pages.ts';
-import { defaultTrackerInfoPath, ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { ownTrackerDir } from '../../codec/system/base/places.ts';
+import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
-import { DATABASE_FILE } from '../persistence/store.ts';
+import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 import { parseTrackerNumber } from '../process/arguments.ts';
 import { defaultDataDir } from '../process/paths.ts';
 

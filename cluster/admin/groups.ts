@@ -4,7 +4,7 @@ import { requireId } from '../../codec/ids.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
 import { ADD_MEMBER_OPTIONS, addMember } from './add-member.ts';
 import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
-import { formatColumns } from './in-columns.ts';
+import { formatColumns } from './format-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
 

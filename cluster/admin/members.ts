@@ -10,7 +10,7 @@ import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
 import { extendTrackerInfo } from '../process/tracker-info-file.ts';
 import { ADMIN_TIMEOUT_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
-import { formatColumns } from './in-columns.ts';
+import { formatColumns } from './format-columns.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const members: Subcommand = {

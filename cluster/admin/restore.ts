@@ -11,7 +11,7 @@ import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durabl
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { currentMembers, rosterOf } from '../node/replication/roster.ts';
 import { foundNewCluster, type NewCluster } from '../persistence/recover.ts';
-import { DATABASE_FILE } from '../persistence/store.ts';
+import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../process/arguments.ts';
 import {
   fingerprintsOfPem,

@@ -13,7 +13,7 @@ import { parseOptions, usage } from '../process/arguments.ts';
 import { CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster, ADMIN_TIMEOUT_MS } from './connect.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
-import { formatColumns } from './in-columns.ts';
+import { formatColumns } from './format-columns.ts';
 
 const OWN = {
   'password-stdin': { type: 'boolean' },

@@ -6,7 +6,7 @@ import { MtError } from '../../codec/errors.ts';
 import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
 import { RULES_VERSION } from '../../codec/versions.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import type { TrackerDatabase } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { Member } from './member.ts';
 import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.ts';

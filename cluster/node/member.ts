@@ -11,7 +11,7 @@ import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import type { StateFile } from '../persistence/state-file.ts';
-import type { TrackerDatabase } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
 import type { Payloads } from '../state/log/payloads.ts';

@@ -14,7 +14,7 @@ import { ApplyError, applyErrorOf } from '../persistence/apply-entry.ts';
 import { isDamage } from '../persistence/database.ts';
 import { completeState, NoStateError, rebuildState, verifyLog } from '../persistence/load-state.ts';
 import { removeStateFile, StateFile } from '../persistence/state-file.ts';
-import type { TrackerDatabase } from '../persistence/store.ts';
+import type { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { Message } from '../raft/messages.ts';
 import type { Membership, Output } from '../raft/types.ts';
 import { StateDamageError } from '../state/storage/database.ts';

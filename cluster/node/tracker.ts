@@ -14,7 +14,7 @@ import type { Handlers } from '../../codec/wire/rpc.ts';
 import { hasQuarantinedLog, quarantineLog } from '../persistence/damaged-files.ts';
 import { isDamage, isDiskError } from '../persistence/database.ts';
 import { openState } from '../persistence/load-state.ts';
-import { TrackerDatabase } from '../persistence/store.ts';
+import { TrackerDatabase } from '../persistence/tracker-database.ts';
 import type { Membership } from '../raft/types.ts';
 import { AdminServer } from './admin-server.ts';
 import { sha256 } from './base/digest.ts';

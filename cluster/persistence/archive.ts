@@ -7,14 +7,14 @@ import { MtError } from '../../codec/errors.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Db, openReadOnly } from './database.ts';
-import { watermarkCommitIndex } from './durable-mark.ts';
+import { watermarkCommitIndex } from './durable-watermark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE, membershipOf } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, membershipOf } from './tracker-database.ts';
 
 export interface Archive {
   /** Where a backup was taken; null for a tracker's own data. */

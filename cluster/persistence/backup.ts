@@ -11,14 +11,14 @@ import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/files/durable.ts';
 import { hasOldRules } from '../state/base/limits.ts';
 import { DamageError, openReadOnly } from './database.ts';
-import { watermarkCommitIndex } from './durable-mark.ts';
+import { watermarkCommitIndex } from './durable-watermark.ts';
 import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { IMAGE_CHUNK_BYTES, ImageWriter } from './raft-snapshot-forms.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
 import { copyStateFile, removeStateFile, STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './tracker-database.ts';
 
 /** The suffix of the copy while it is being written. No other process writes to it. */
 const UNFINISHED = '.unfinished';

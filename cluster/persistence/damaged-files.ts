@@ -7,7 +7,7 @@ import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import type { Membership } from '../raft/types.ts';
 import { type Archive, membershipOfLog, openArchive } from './archive.ts';
 import { STATE_FILE } from './state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './tracker-database.ts';
 
 const PREFIX = 'damaged-';
 const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];

@@ -10,7 +10,7 @@ import { diskFullError, requireClosedWhole, requireSaved } from './raft-snapshot
 import { holdsState } from './raft-snapshot-table.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { type Position, removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
-import type { TrackerDatabase } from './store.ts';
+import type { TrackerDatabase } from './tracker-database.ts';
 
 /** There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is whole. */
 export class NoStateError extends StateDamageError {

@@ -13,7 +13,7 @@ import { EventLog } from './event-log.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { RecordTable } from './record-table.ts';
-import { DATABASE_FILE, WATERMARK_FILE } from './store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from './tracker-database.ts';
 
 export interface NewCluster {
   readonly number: number;

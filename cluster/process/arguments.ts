@@ -11,7 +11,7 @@ import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/
 import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
 import { flagsOf, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
-import { ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { ownTrackerDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { joinUnits, parseRate } from '../../codec/text/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from '../node/base/settings.ts';
 import type { TrackerRelaySettings } from '../relay/start.ts';

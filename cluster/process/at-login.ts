@@ -2,7 +2,7 @@
 // in.
 
 import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
-import { ownTrackerDir } from '../../codec/system/base/places.ts';
+import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
 import {
   autostartName,
   BEFORE_LOGIN_COMMAND,

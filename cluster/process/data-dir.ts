@@ -4,7 +4,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { lockPrivateDir } from '../../codec/service/private-dir.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { DATABASE_FILE } from '../persistence/store.ts';
+import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 import type { TrackerArguments } from './arguments.ts';
 
 type Place = Pick<TrackerArguments, 'dataDir' | 'number' | 'trackerInfoShown'> &

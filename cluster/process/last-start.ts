@@ -6,7 +6,7 @@ import * as v from 'valibot';
 import { fingerprintSchema } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
-import { DATABASE_FILE } from '../persistence/store.ts';
+import { DATABASE_FILE } from '../persistence/tracker-database.ts';
 
 const LAST_START_FILE = 'last-start.json';
 

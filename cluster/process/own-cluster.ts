@@ -8,7 +8,7 @@ import { isLoopback, isWildcard, type TrackerInfo } from '../../codec/auth/track
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultTrackerInfoPath } from '../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';

@@ -1,6 +1,6 @@
 // The default places of a tracker's files. Changes nothing on the disk.
 import { join } from 'node:path';
-import { stateDir } from '../../codec/system/base/places.ts';
+import { stateDir } from '../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../codec/system/base/typed-path.ts';
 
 export function defaultDataDir(env: NodeJS.ProcessEnv, number: number): string {

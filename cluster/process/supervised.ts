@@ -5,7 +5,7 @@ import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
 import { requestFromSupervisor, reportToSupervisor } from '../../codec/service/supervised.ts';
-import { ownServerDir } from '../../codec/system/base/places.ts';
+import { ownServerDir } from '../../codec/system/base/default-paths.ts';
 import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';
 import { isSuspended } from '../state/access/operator.ts';

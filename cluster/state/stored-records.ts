@@ -21,7 +21,7 @@ import { addSnapshot } from './rules/files/tree-snapshots.ts';
 import { addRetirement } from './rules/groups/computers.ts';
 import { addIgnoreRule } from './rules/groups/ignore-rules.ts';
 import { StateDamageError } from './storage/database.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import type { StateRecord } from './storage/record-storage.ts';
 import { addDay } from './tree/expiry.ts';
 import { addFolder } from './tree/folders.ts';
 import { addTree } from './tree/tree.ts';

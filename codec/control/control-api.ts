@@ -30,7 +30,7 @@ import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import { spaceApi } from './space-api.ts';
 import { topFolderApi } from './top-folder-api.ts';
-import { maintenanceApi } from './care-api.ts';
+import { maintenanceApi } from './maintenance-api.ts';
 import * as v from 'valibot';
 
 export const controlHelloSchema = v.strictObject({

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
-import { configDir } from '../system/base/places.ts';
+import { configDir } from '../system/base/default-paths.ts';
 import { resolveTypedPath } from '../system/base/typed-path.ts';
 import { decodeText, LINE_BREAK } from '../text/typed-text.ts';
 

@@ -8,7 +8,7 @@
  */
 import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 import type { TransferContext } from './core.ts';
-import { UplinkSpeed } from './link-speed.ts';
+import { UplinkSpeed } from './uplink-speed.ts';
 import type { BlockRange } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';

@@ -5,7 +5,7 @@ import { isMtError, nullOn } from '../../codec/errors.ts';
 import { PROTOCOL_SINCE } from '../../codec/versions.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { TrackerClient } from '../network/trackers/client.ts';
-import type { SettingsTable, StoredSession } from '../storage/database/settings-store.ts';
+import type { SettingsTable, StoredSession } from '../storage/database/settings-table.ts';
 
 export function computerName(): string {
   return hostname().slice(0, 64);

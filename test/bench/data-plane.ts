@@ -22,7 +22,7 @@ import type { Address } from '../../codec/ids.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
 import type { DataPlanePorts } from '../../daemon/network/flow/ports.ts';
 import { pieceSizeFor } from '../../daemon/pieces/geometry.ts';
-import type { ServableShare } from '../../daemon/storage/database/share-store.ts';
+import type { ServableShare } from '../../daemon/storage/database/share-table.ts';
 import { LocalCopies } from '../../daemon/storage/local-content/copies.ts';
 import { shareHolder } from '../../daemon/transfers/shares/holder.ts';
 

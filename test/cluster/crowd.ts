@@ -20,7 +20,7 @@ import { RULES_VERSION } from '../../codec/versions.ts';
 import { TrackerClient } from '../../daemon/network/trackers/client.ts';
 import { ClusterTrust } from '../../daemon/network/trackers/trust.ts';
 import { Heartbeats } from '../../daemon/session/heartbeats.ts';
-import type { SettingsTable } from '../../daemon/storage/database/settings-store.ts';
+import type { SettingsTable } from '../../daemon/storage/database/settings-table.ts';
 import { type TestCluster, until } from './harness.ts';
 
 const HOST = '127.0.0.1';

@@ -5,7 +5,7 @@ import Database from 'better-sqlite3';
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE } from '../../cluster/persistence/store.ts';
+import { DATABASE_FILE } from '../../cluster/persistence/tracker-database.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { run, type TestClient, TestCluster, type TestTracker, until } from './harness.ts';
 

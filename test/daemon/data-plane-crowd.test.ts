@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import { peerTlsOptions } from '../../daemon/network/peer/auth/tls.ts';
 import type { BlockHeader } from '../../daemon/network/peer/connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../../daemon/network/peer/connection/peer-link.ts';
+import type { ConnectionOwner, PeerConnection } from '../../daemon/network/peer/connection/peer-connection.ts';
 import { dial } from '../../daemon/network/peer/dial.ts';
 import { budget } from '../harness/budget.ts';
 import { until } from '../harness/until.ts';

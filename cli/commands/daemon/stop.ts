@@ -28,7 +28,7 @@ export default class DaemonStop extends BaseCommand {
     const pid = (await this.rpc('status', {}).catch(nullOn('DAEMON_UNREACHABLE')))?.pid ?? null;
     const isForGood = flags['at-login'];
     const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
-    await (await import('../../desktop/address/always.ts')).stopPageOfDaemon(socket);
+    await (await import('../../desktop/address/permanent-page.ts')).stopPageOfDaemon(socket);
     const isServers = pid !== null && (await querySupervisor().catch(nullOn()))?.programs.some((one) => one.pid === pid);
     if (pid !== null) await this.#endProcess(pid);
     if (isServers) this.note('The server starts it again. To stop it with the tracker and the gateway: mt server stop');

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { EXIT_OF } from '../../../codec/errors.ts';
-import { nullOnFailure } from '../../client/unanswered.ts';
+import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { OffsiteCommand } from '../../common/offsite-command.ts';
 import { columnsOf } from '../../render/screen.ts';
 import { restoredText, restoreOffsite } from '../../server/offsite/restore.ts';

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { isMtError } from '../../../codec/errors.ts';
-import { nullOnFailure } from '../../client/unanswered.ts';
+import { nullOnFailure } from '../../client/null-on-failure.ts';
 import { CHANGE_ERRORS } from '../../common/error-sets.ts';
 import { OtpCommand, QUESTIONS_MAX } from '../../common/otp-command.ts';
 import { describeOtherLogins, otherLoggedInComputers } from '../../common/still-logged-in.ts';

@@ -7,7 +7,7 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
-import { configDir, programDir, stateDir } from '../../../codec/system/base/places.ts';
+import { configDir, programDir, stateDir } from '../../../codec/system/base/default-paths.ts';
 import {
   autostartLocation,
   hasAutostart,

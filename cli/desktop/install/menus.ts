@@ -17,7 +17,7 @@ import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { IS_SINGLE_EXECUTABLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
-import { dataHome, homeDir, programDir } from '../../../codec/system/base/places.ts';
+import { dataHome, homeDir, programDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import {
   applicationEntry,

@@ -19,7 +19,7 @@ import { orNull } from '../../../codec/or-null.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
-import { renameWithRetry } from '../../../codec/system/files/rename-patiently.ts';
+import { renameWithRetry } from '../../../codec/system/files/rename-with-retry.ts';
 import { isSealed } from '../../../codec/system/packages/seal.ts';
 import { VERSION } from '../../client/version.ts';
 import { formatSize } from '../../render/numbers.ts';

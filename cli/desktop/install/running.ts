@@ -7,13 +7,13 @@ import * as v from 'valibot';
 import { hasCause } from '../../../codec/causes/causes.ts';
 import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { homeDir } from '../../../codec/system/base/places.ts';
+import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import { userUnitOf } from '../../../codec/system/process/processes.ts';
 import { ControlClient } from '../../client/control-client.ts';
 import { stopOldDaemon } from '../../client/daemon-process.ts';
 import { querySupervisor } from '../../server/socket.ts';
-import { stopPage, isPageRunning, type PermanentPage, readPermanentPage } from '../address/always.ts';
+import { stopPage, isPageRunning, type PermanentPage, readPermanentPage } from '../address/permanent-page.ts';
 
 /** The timeout of a stop. A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;

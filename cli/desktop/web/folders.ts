@@ -3,10 +3,10 @@ import { type Dirent, existsSync } from 'node:fs';
 import { lstat, mkdir, opendir, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
-import { defaultPeerDir, downloadsDir, homeDir } from '../../../codec/system/base/places.ts';
+import { defaultPeerDir, downloadsDir, homeDir } from '../../../codec/system/base/default-paths.ts';
 import { resolveTypedPath } from '../../../codec/system/base/typed-path.ts';
 import { VERSION } from '../../client/version.ts';
-import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
+import type { Computer, Folder, FolderEntry, FolderSize } from './responses.ts';
 
 /** The most rows that are listed. The rest is only counted. */
 const ENTRIES_MAX = 2_000;

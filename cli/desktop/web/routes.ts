@@ -16,7 +16,7 @@ import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { readDocument } from '../../server/files.ts';
 import type { LaunchTokens } from '../address/launch-tokens.ts';
 import { findUpdate } from '../update.ts';
-import type { AtLogin } from './answers.ts';
+import type { AtLogin } from './responses.ts';
 import { localPathOfEntry, openDocument } from './content.ts';
 import { addReceived, discardBatch, receivePart, replaceWithReceived, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';

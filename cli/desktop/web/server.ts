@@ -8,7 +8,7 @@ import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
 import { loadPage, pageHeaders, sendPageFile } from '../../../codec/http/page-files.ts';
 import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
-import { generatePageKey, pageUrlOf } from '../address/always.ts';
+import { generatePageKey, pageUrlOf } from '../address/permanent-page.ts';
 import { LaunchTokens } from '../address/launch-tokens.ts';
 import { signAsClient, signAsServer } from '../address/sign.ts';
 import { Previews } from './previews.ts';

@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { rpc } from '../api/server.ts';
 import { accounts, personLabel, personName } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 
 /** Loads the display names of all accounts. Until then, the lists show ids. */
 export async function loadAccounts(): Promise<void> {

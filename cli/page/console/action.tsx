@@ -6,7 +6,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { RequestError } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
-import { refreshGroups, userId } from '../state/store.ts';
+import { refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { CodeField } from '../widgets/second-proof.tsx';

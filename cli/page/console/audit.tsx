@@ -9,7 +9,7 @@ import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
 import { accounts, displayNameOfPerson } from '../state/names.ts';
-import { groups } from '../state/store.ts';
+import { groups } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { Details, PagedList } from './pages.tsx';

@@ -3,7 +3,7 @@ import { isPolicyAdvice, warningTitle } from '../../../codec/causes/server-warni
 import { formatSize } from '../../render/numbers.ts';
 import { Loading } from '../state/live.tsx';
 import { alarms, type Health, health, healthProblem } from '../state/operator.ts';
-import { hrefTo } from '../state/store.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { Fact } from '../widgets/fact.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';

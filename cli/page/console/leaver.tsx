@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { accounts, groupLabel, personLabel, personName } from '../state/names.ts';
-import { groups, navigate } from '../state/store.ts';
+import { groups, navigate } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
 import { countCopies, Effects, OnlyCopies, ServerLogout, countSentence } from './effects.tsx';

@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import { listOfNames } from '../../render/people.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
 import { groupLabel, groupName, personLabel, personName } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
 import { countCopies, Effects, OnlyCopies, countSentence } from './effects.tsx';

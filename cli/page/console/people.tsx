@@ -8,10 +8,10 @@ import { listOfNames } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
 import { INVITATION_TTL_MS, CreatedInvitation } from '../people/invite.tsx';
 import { groupLabel } from '../state/names.ts';
-import { hrefTo } from '../state/store.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
-import { GroupCheckboxes } from './group-ticks.tsx';
+import { GroupCheckboxes } from './group-checkboxes.tsx';
 import { Details, PagedList, SearchField } from './pages.tsx';
 
 export function PeopleTab() {

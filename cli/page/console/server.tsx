@@ -6,7 +6,7 @@ import { Loading } from '../state/live.tsx';
 import { serverName } from '../state/names.ts';
 import { role } from '../state/operator.ts';
 import { factorStatus } from '../state/second-factor.ts';
-import { hrefTo, currentRoute, userId } from '../state/store.ts';
+import { hrefTo, currentRoute, userId } from '../state/page-state.ts';
 import { loadAccounts } from './accounts.tsx';
 import { closeAction, OpenedAction } from './action.tsx';
 import { AuditTab } from './audit.tsx';

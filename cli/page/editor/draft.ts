@@ -8,7 +8,7 @@ import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { RequestError, rpc, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { directoryQuery, reloadListings } from '../state/listing.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { numberedPath } from '../transfers/compare.ts';
 import { sha1Of } from '../transfers/sha1.ts';
 import { saveInFolder } from '../transfers/to-computer.ts';

@@ -4,7 +4,7 @@
 import { render } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { lastNameOf } from '../../render/paths.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import type { Draft } from './draft.ts';
 import { Editor } from './editor.tsx';
 

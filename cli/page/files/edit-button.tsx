@@ -7,7 +7,7 @@ import { Draft, refusalError } from '../editor/draft.ts';
 import { isEditing } from '../editor/editing.ts';
 import { openEditor } from '../editor/open-editor.tsx';
 import { groupName, personName } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { viewedPath } from '../viewer/address.ts';
 import { shownText } from '../viewer/content.tsx';
 import { attempt } from '../widgets/notices.tsx';

@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
-import { localGroups } from '../state/store.ts';
+import { localGroups } from '../state/page-state.ts';
 import { directoryHref } from './files.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 

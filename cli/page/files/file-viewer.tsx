@@ -9,7 +9,7 @@ import { rpc, request } from '../api/server.ts';
 import { directoryQuery, reloadListings, useListing } from '../state/listing.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
-import { computer, downloads } from '../state/store.ts';
+import { computer, downloads } from '../state/page-state.ts';
 import { download } from '../transfers/fetching.ts';
 import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 import { closeViewer, viewedPath } from '../viewer/address.ts';

@@ -10,7 +10,7 @@ import { isGateway } from '../api/mode.ts';
 import { type Query, useListing, directoryQuery } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
-import { downloads, hrefTo, isInBanner } from '../state/store.ts';
+import { downloads, hrefTo, isInBanner } from '../state/page-state.ts';
 import { download, updateLocalCopy } from '../transfers/fetching.ts';
 import { Icon, type IconName } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';

@@ -7,7 +7,7 @@ import { ActivityFeed, type FeedState } from '../../render/activity-feed.ts';
 import { RequestError, rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { isInBanner, startPolling, userId } from '../state/store.ts';
+import { isInBanner, startPolling, userId } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { useSubmit } from '../widgets/submit.ts';

@@ -11,7 +11,7 @@ import { audienceOf, describeLink, describeLinkProblem, describeReceived, descri
 import { lastNameOf } from '../../render/paths.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { manages, userId } from '../state/store.ts';
+import { manages, userId } from '../state/page-state.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';

@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { rpc } from '../api/server.ts';
 import { personName } from '../state/names.ts';
-import { manages, userId } from '../state/store.ts';
+import { manages, userId } from '../state/page-state.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 

@@ -6,7 +6,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import { rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { groups } from '../state/store.ts';
+import { groups } from '../state/page-state.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';

@@ -2,7 +2,7 @@
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { request, rpc } from '../api/server.ts';
-import { hrefTo } from '../state/store.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
 import type { ViewedFile, ReferencedFile } from '../viewer/source.tsx';
 import { directoryQuery } from '../state/listing.ts';

@@ -9,7 +9,7 @@ import { rpc } from '../api/server.ts';
 import { viewedFileOf } from '../files/viewed-file.ts';
 import { reloadListings, useEntry } from '../state/listing.ts';
 import { personName } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { Content } from '../viewer/content.tsx';
 import { changedLines } from '../viewer/formats/line-diff.ts';
 import { readText, TEXT_BYTES_MAX, useLoaded, type ViewedFile } from '../viewer/source.tsx';

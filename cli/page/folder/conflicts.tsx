@@ -6,7 +6,7 @@ import { groupName } from '../state/names.ts';
 import { lazy } from '../viewer/lazy.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { CardList } from '../widgets/some.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 
 /** Loaded lazily, since it uses the viewer's code. */
 const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);

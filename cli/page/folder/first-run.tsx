@@ -2,12 +2,12 @@
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import type { AtLogin } from '../../desktop/web/answers.ts';
+import type { AtLogin } from '../../desktop/web/responses.ts';
 import { request, RequestError, rpc } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { Loading } from '../state/live.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
-import { computer, groups, groupsProblem, refreshDaemon, refreshGroups, navigate } from '../state/store.ts';
+import { computer, groups, groupsProblem, refreshDaemon, refreshGroups, navigate } from '../state/page-state.ts';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { useFirstSync } from './first-sync.tsx';

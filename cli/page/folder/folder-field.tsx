@@ -1,6 +1,6 @@
 // Choosing a directory of this computer for a group's folder or the top folder.
 import { useId } from 'preact/hooks';
-import { computer } from '../state/store.ts';
+import { computer } from '../state/page-state.ts';
 import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 

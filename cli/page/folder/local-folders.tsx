@@ -9,12 +9,12 @@ import { rpc } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
-import { hrefTo } from '../state/store.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { folderSummaryOf } from './troubles.ts';
+import { folderSummaryOf } from './problems.ts';
 
 const REFRESH_MS = 3_000;
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];

@@ -3,7 +3,7 @@ import type { FolderRow } from '../../../codec/control/folder-api.ts';
 import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
-import { computer } from '../state/store.ts';
+import { computer } from '../state/page-state.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { PathChooser } from '../widgets/chooser.tsx';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';

@@ -19,8 +19,8 @@ import { formatHeldChanges } from '../../../codec/control/hold-text.ts';
 import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 import { rpc } from '../api/server.ts';
 import { useQuery } from '../state/live.tsx';
-import { ProblemList } from './trouble-list.tsx';
-import { folderSummaryOf, type FolderProblem } from './troubles.ts';
+import { ProblemList } from './problem-list.tsx';
+import { folderSummaryOf, type FolderProblem } from './problems.ts';
 
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 

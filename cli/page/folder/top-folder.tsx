@@ -6,7 +6,7 @@ import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
 import { whyWaiting, looseFilesText } from '../../render/arrivals.ts';
 import { personLabel, serverName } from '../state/names.ts';
-import { computer, hrefTo, refreshGroups } from '../state/store.ts';
+import { computer, hrefTo, refreshGroups } from '../state/page-state.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';

@@ -5,7 +5,7 @@ import { Invitations } from '../people/people.tsx';
 import { SecondFactor } from '../people/second-factor.tsx';
 import { useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
-import { groups, userId } from '../state/store.ts';
+import { groups, userId } from '../state/page-state.ts';
 import { ChangePassword } from '../widgets/passwords.tsx';
 import { canRunProgram, GetProgram } from './get-program.tsx';
 import { LogOut } from './login.tsx';

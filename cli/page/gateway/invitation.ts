@@ -1,7 +1,7 @@
 // The invitation whose web address has opened the page. Its code is in the fragment, and leaves the address bar and the tab's history at once.
 import { signal } from '@preact/signals';
 import { RequestError, rpc } from '../api/server.ts';
-import { currentRoute } from '../state/store.ts';
+import { currentRoute } from '../state/page-state.ts';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 
 export interface Invitation {

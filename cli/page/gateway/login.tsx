@@ -4,7 +4,7 @@ import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people
 import { rpc, request } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { groupLabel, personLabel, serverName } from '../state/names.ts';
-import { navigate, groups, isNonMember, refreshGroups, userId } from '../state/store.ts';
+import { navigate, groups, isNonMember, refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';

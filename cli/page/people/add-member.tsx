@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { colleagues, groupLabel, personLabel, personName, refreshNames } from '../state/names.ts';
-import { refreshGroups } from '../state/store.ts';
+import { refreshGroups } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';

@@ -11,12 +11,12 @@ import { rpc } from '../api/server.ts';
 import { DirectoryChooser } from '../files/directory-chooser.tsx';
 import { useQuery } from '../state/live.tsx';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
-import { groups, userId } from '../state/store.ts';
+import { groups, userId } from '../state/page-state.ts';
 import { ConfirmButton, Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
-import { CardList } from '../widgets/some.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 

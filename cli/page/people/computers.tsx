@@ -8,14 +8,14 @@ import { isGateway } from '../api/mode.ts';
 import { CopyList } from '../state/last-copies.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { AppPasswords } from './app-passwords.tsx';
 import { rpc } from '../api/server.ts';
-import { CardList } from '../widgets/some.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 
 const COMPUTERS_MS = 5_000;
 

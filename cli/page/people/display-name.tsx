@@ -11,7 +11,7 @@ import {
   refreshNames,
   serverName,
 } from '../state/names.ts';
-import { refreshGroups, userId } from '../state/store.ts';
+import { refreshGroups, userId } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 

@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { unchangedPasswordError } from '../../../codec/text/new-password.ts';
 import { RequestError, rpc } from '../api/server.ts';
 import { setGeneratedPassword } from '../state/generated-password.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 import { type RequestWrapper, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';

@@ -5,10 +5,10 @@ import { plural } from '../../render/numbers.ts';
 import { groupIdsOf, listOfNames } from '../../render/people.ts';
 import { ask } from '../api/server.ts';
 import { groupLabel, personLabel } from '../state/names.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { Some } from '../widgets/some.tsx';
+import { Some } from '../widgets/card-list.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 interface InvitationListProps {

@@ -8,7 +8,7 @@ import { listOfNames } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { groupLabel } from '../state/names.ts';
-import { groups, manages } from '../state/store.ts';
+import { groups, manages } from '../state/page-state.ts';
 import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';

@@ -7,7 +7,7 @@ import { invitationSentence } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
 import { RequestError, rpc, request } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
-import { navigate, refreshDaemon, refreshGroups, userId } from '../state/store.ts';
+import { navigate, refreshDaemon, refreshGroups, userId } from '../state/page-state.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 import { rethrowWithCaseHint, PasswordField, weaknessOf } from '../widgets/passwords.tsx';

@@ -5,7 +5,7 @@ import { plural } from '../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
-import { go, refreshGroups, userId } from '../state/store.ts';
+import { go, refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 

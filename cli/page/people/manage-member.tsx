@@ -9,7 +9,7 @@ import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { groupName } from '../state/names.ts';
-import { refreshGroups } from '../state/store.ts';
+import { refreshGroups } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt, showErrorNotice } from '../widgets/notices.tsx';
 import { rpc } from '../api/server.ts';

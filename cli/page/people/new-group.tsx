@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { proposedId } from '../../../codec/text/proposed-id.ts';
-import { groups, refreshGroups, navigate } from '../state/store.ts';
+import { groups, refreshGroups, navigate } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { NameField } from '../widgets/name-field.tsx';

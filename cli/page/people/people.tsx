@@ -3,7 +3,7 @@
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
 import { Loading, useQuery } from '../state/live.tsx';
-import { refreshGroups, userId, navigate } from '../state/store.ts';
+import { refreshGroups, userId, navigate } from '../state/page-state.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
@@ -14,7 +14,7 @@ import { LeaveButton } from './leave-group.tsx';
 import { ManageButton } from './manage-member.tsx';
 import { rpc } from '../api/server.ts';
 import { EditRightsSetting } from '../files/edits.tsx';
-import { CardList } from '../widgets/some.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 
 const PEOPLE_MS = 3_000;
 

@@ -5,7 +5,7 @@ import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
 import { rpc } from '../api/server.ts';
 import { factorStatus, refreshFactor } from '../state/second-factor.ts';
-import { userId } from '../state/store.ts';
+import { userId } from '../state/page-state.ts';
 import { Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';

@@ -1,7 +1,7 @@
 // Whether the user has logged in on this page with a password that an operator has generated.
 import { signal } from '@preact/signals';
 import type { Id } from '../../../codec/ids.ts';
-import { userId } from './store.ts';
+import { userId } from './page-state.ts';
 import { RequestError, rpc } from '../api/server.ts';
 
 /**

@@ -6,7 +6,7 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { setIfNew, startPolling } from './store.ts';
+import { setIfNew, startPolling } from './page-state.ts';
 import { RequestError, rpc } from '../api/server.ts';
 
 type Listing = Result<ControlApi, 'list_entries'>;

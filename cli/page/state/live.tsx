@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Params, Result } from '../../../codec/wire/rpc-types.ts';
 import { RequestError, createPoller } from '../api/server.ts';
-import { isInBanner, startPolling } from './store.ts';
+import { isInBanner, startPolling } from './page-state.ts';
 
 /** Slow queries are repeated less often, so that they take at most a tenth of the time. */
 const REST_FACTOR = 10;

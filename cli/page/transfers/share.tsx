@@ -3,7 +3,7 @@
 
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
-import type { FolderSize } from '../../desktop/web/answers.ts';
+import type { FolderSize } from '../../desktop/web/responses.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';

@@ -11,12 +11,12 @@ import { FolderSettings } from '../folder/folder-settings.tsx';
 import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
 import { PeopleView } from '../people/people.tsx';
 import { groupName, personName } from '../state/names.ts';
-import { groups, hrefTo, isServerDown, manages, requestCounts, isNonMember, currentRoute } from '../state/store.ts';
+import { groups, hrefTo, isServerDown, manages, requestCounts, isNonMember, currentRoute } from '../state/page-state.ts';
 import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { StoringDialog, StoringLine } from './storing.tsx';
-import { ProblemList } from '../folder/trouble-list.tsx';
-import { folderProblemsOf } from '../folder/troubles.ts';
+import { ProblemList } from '../folder/problem-list.tsx';
+import { folderProblemsOf } from '../folder/problems.ts';
 import { useQuery } from '../state/live.tsx';
 import { RequestBadge } from './groups.tsx';
 

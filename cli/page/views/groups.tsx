@@ -17,7 +17,7 @@ import {
   currentRoute,
   refreshGroups,
   requestCounts,
-} from '../state/store.ts';
+} from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';

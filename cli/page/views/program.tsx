@@ -1,9 +1,9 @@
 // The switch that starts the program at login, and the notice that the server offers a newer version.
 import { useEffect, useState } from 'preact/hooks';
-import type { AtLogin, Update } from '../../desktop/web/answers.ts';
+import type { AtLogin, Update } from '../../desktop/web/responses.ts';
 import { request } from '../api/server.ts';
 import { NOT_AT_LOGIN } from '../folder/first-run.tsx';
-import { startPolling } from '../state/store.ts';
+import { startPolling } from '../state/page-state.ts';
 import { attempt } from '../widgets/notices.tsx';
 
 /** How often the page polls for an update. The page's server returns the result of its daily check. */

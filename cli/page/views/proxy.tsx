@@ -1,7 +1,7 @@
 // The dialog that sets this computer's HTTP proxy.
 import { useEffect, useState } from 'preact/hooks';
 import { rpc } from '../api/server.ts';
-import { refreshDaemon } from '../state/store.ts';
+import { refreshDaemon } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import { groupLabel, personName } from '../state/names.ts';
-import { type Group, refreshGroups } from '../state/store.ts';
+import { type Group, refreshGroups } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';

@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, rpc, request } from '../api/server.ts';
 import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
 import { JoinForm, logInHere, UserFields } from '../people/join.tsx';
-import { computer, refreshDaemon, status, userId } from '../state/store.ts';
+import { computer, refreshDaemon, status, userId } from '../state/page-state.ts';
 import { attempt } from '../widgets/notices.tsx';
 import { ForgottenPassword, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSecondProof } from '../widgets/second-proof.tsx';

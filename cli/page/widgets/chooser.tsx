@@ -1,7 +1,7 @@
 // A browser of this computer's directories, for choosing a file or a directory. A path or its prefix can also be typed.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Folder, FolderEntry } from '../../desktop/web/answers.ts';
+import type { Folder, FolderEntry } from '../../desktop/web/responses.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { request } from '../api/server.ts';
 import { Icon } from './icons.tsx';

@@ -5,7 +5,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync
 import { join } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { homeDir, ownTrackerDir } from '../../../codec/system/base/places.ts';
+import { homeDir, ownTrackerDir } from '../../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { freeBytes } from '../../../codec/system/files/disks.ts';
 import { replaceFileSync, syncWholeDisk } from '../../../codec/system/files/durable.ts';

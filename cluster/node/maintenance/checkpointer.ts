@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { IMAGE_CHUNK_BYTES, ImageWriter, pointerSnapshotAt } from '../../persistence/raft-snapshot-forms.ts';
 import { holdsState, type RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import type { StateImage } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
 import { type RaftSnapshotSettings, SNAPSHOT_CHUNK_PAUSE_MS } from '../base/settings.ts';
 import type { Driver } from '../replication/driver.ts';

@@ -6,7 +6,7 @@ import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-channel
 import { toMtError } from '../../../codec/errors.ts';
 import type { Gap, UnattachedRow } from '../../persistence/history.ts';
 import { isImage } from '../../persistence/raft-snapshot-forms.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import type { ChannelConnection } from '../transport/channel.ts';
 import type { Channels } from '../transport/channels.ts';
 

@@ -13,7 +13,7 @@ import { incomingStatePath } from '../../persistence/load-state.ts';
 import { importSnapshot, pointerSnapshotAt, requireClosedWhole, requireSaved } from '../../persistence/raft-snapshot-forms.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { removeStateFile, StateFile } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import type { NodeId } from '../../raft/types.ts';
 import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../../state/scrub.ts';

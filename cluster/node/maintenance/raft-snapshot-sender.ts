@@ -8,7 +8,7 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isDamage } from '../../persistence/database.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import type { StateImage } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import type { InstallSnapshot } from '../../raft/messages.ts';
 import type { Index, NodeId } from '../../raft/types.ts';
 import { hasOldRules } from '../../state/base/limits.ts';

@@ -9,7 +9,7 @@ import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { applyRows } from '../../persistence/replay.ts';
 import type { StateImage } from '../../persistence/state-file.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import { createRaft } from '../../raft/core.ts';
 import { decodeMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';

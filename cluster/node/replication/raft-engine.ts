@@ -13,7 +13,7 @@ import {
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
 import type { StateFile } from '../../persistence/state-file.ts';
-import type { TrackerDatabase } from '../../persistence/store.ts';
+import type { TrackerDatabase } from '../../persistence/tracker-database.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type {
   Input,

@@ -1,7 +1,7 @@
 // Finds a group's invitations, and checks whether an invitation is still valid.
 
 import type { InvitationRow } from '../../../codec/tracker/people-api.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { Group, Invitation } from '../model/records.ts';
 import type { State } from '../model/state.ts';

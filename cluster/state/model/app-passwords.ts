@@ -1,7 +1,7 @@
 // The records of app passwords. Their lifecycle is in rules/gateway/app-passwords.ts.
-import { type Compare, compareText, SortedList } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import type { Entry } from './entry.ts';
 import { type Group, TABLE, type User } from './records.ts';
 

@@ -1,8 +1,8 @@
 // Per-caller records: stored replies, and failed login counts.
 
-import type { LruNode } from '../base/recency.ts';
+import type { LruNode } from '../base/lru-list.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import { TABLE } from './records.ts';
 
 /** How the reply to a refused commit begins. Its refusals have messages, as errors do. */

@@ -1,7 +1,7 @@
 // The state's clock and its per-caller records: exactly-once clients, their replies, and failed logins.
 
-import { LruList } from '../base/recency.ts';
-import type { RecordStorage } from '../storage/record-store.ts';
+import { LruList } from '../base/lru-list.ts';
+import type { RecordStorage } from '../storage/record-storage.ts';
 import { type Client, FAILURE_KINDS, type FailureCounter, type StoredReply } from './caller-records.ts';
 
 /** The base class of State, without the tables for users, groups and files. */

@@ -2,7 +2,7 @@
 
 import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import { TABLE } from './records.ts';
 
 export class DisplayName extends StateRecord {

@@ -3,7 +3,7 @@
 // and the content index. Enforces no business rules.
 import { leafName, parentOf, pathOfFileName } from '../../../codec/group-path.ts';
 import { entrySizeOf, hasOldRules, metadataSizeOf } from '../base/limits.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import { LIMIT, type Parameter, StateDamageError, storedName } from '../storage/database.ts';
 import { paged } from '../storage/sequences.ts';
 import type { Table } from '../storage/table.ts';

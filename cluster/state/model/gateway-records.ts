@@ -1,8 +1,8 @@
 // The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the gateway's sessions.
 import type { LINK_TRUST_SUSPENSIONS, LINK_ENTRY_SUSPENSIONS, LinkMakers, LinkMode, LinkSuspension } from '../../../codec/tracker/link-api.ts';
-import { type Compare, compareText, SortedList } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import type { Entry } from './entry.ts';
 import { type Group, type Session, type StoredPassword, TABLE, type User } from './records.ts';
 

@@ -1,8 +1,8 @@
 // The records of which daemons keep which groups, their order, and their mutators.
 
-import { type Compare, compareText, SortedList } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import { type Daemon, type DaemonKey, type Group, TABLE, type User } from './records.ts';
 import type { State } from './state.ts';
 

@@ -1,7 +1,7 @@
 // The records of operators and suspended accounts. access/operator.ts defines what the role allows.
 
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import { TABLE, type User } from './records.ts';
 
 export class Operator extends StateRecord {

@@ -3,7 +3,7 @@
 import { AUDIT_DAYS_DEFAULT } from '../../../codec/tracker/audit-rpc.ts';
 import { HISTORY_PER_GROUP_DEFAULT, METADATA_PER_USER_DEFAULT } from '../base/limits.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import { TABLE } from './records.ts';
 
 /** The cluster-wide settings, apart from the limits in the state's head. A singleton record. */

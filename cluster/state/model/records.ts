@@ -9,10 +9,10 @@
  */
 
 import type { Address } from '../../../codec/ids.ts';
-import { type Compare, compareText, SortedList } from '../base/ordered.ts';
+import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Role } from '../log/types.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import type { GatewaySession } from './gateway-records.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
 import type { Folder, Tree } from './tree-records.ts';

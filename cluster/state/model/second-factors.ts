@@ -1,7 +1,7 @@
 // The records of authenticator apps and login codes. access/second-factor.ts has the checks on them.
 
 import type { Row } from '../storage/content-hash.ts';
-import { type RecordStorage, StateRecord } from '../storage/record-store.ts';
+import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
 import { TABLE, type User } from './records.ts';
 
 export class Authenticator extends StateRecord {

@@ -3,7 +3,7 @@
 // Since rules 5 a set is stored only when a version is written with it, so an entry that adds many holders stores one set, not one for each.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import { StateDamageError } from '../storage/database.ts';
 import type { Stored, Table } from '../storage/table.ts';
 import { derivedNumber } from './directories.ts';

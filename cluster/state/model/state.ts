@@ -34,8 +34,8 @@ import { Spans } from './spans.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
 import { byFolder, type Folder, type FolderKey, type Lock, type DailyCheckpoint, byLockExpiry } from './tree-records.ts';
-import { SortedList } from '../base/ordered.ts';
-import { RecordStorage } from '../storage/record-store.ts';
+import { SortedList } from '../base/sorted-list.ts';
+import { RecordStorage } from '../storage/record-storage.ts';
 
 /** What the stored head has besides the tables' sums. */
 export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits' | 'convertedAt'> & {

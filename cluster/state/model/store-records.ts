@@ -1,7 +1,7 @@
 // The records of the server's store (log rules 7). Its membership in a group is a `Member` kept apart from the others.
 
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import { type Group, TABLE, type User } from './records.ts';
 
 /** Identifies the store's account, and holds its next login code. */

@@ -6,9 +6,9 @@
  */
 
 import type { FolderMode, FolderState } from '../../../codec/tracker/tree-rpc.ts';
-import { type Compare, compareText } from '../base/ordered.ts';
+import { type Compare, compareText } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
-import { StateRecord } from '../storage/record-store.ts';
+import { StateRecord } from '../storage/record-storage.ts';
 import type { Stamp } from './entry.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
 

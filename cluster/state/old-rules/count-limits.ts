@@ -4,7 +4,7 @@
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { EVICTED_SHARE, hasOldRules } from '../base/limits.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { StateEvent } from '../log/types.ts';
 import type { Entry, File } from '../model/entry.ts';
 import { BEFORE_ALL_EVENTS } from '../model/events.ts';

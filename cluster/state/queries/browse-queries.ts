@@ -10,7 +10,7 @@ import {
   searchTermsOf,
 } from '../../../codec/entry-order.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type Entry, type File } from '../model/entry.ts';

@@ -4,7 +4,7 @@ import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-
 import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { isRetiredFrom, noSuchComputer, requireComputer, requirePeopleRules, requireSession, isGroupManager, requireManagedMember } from '../access/guards.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
 import type { File } from '../model/entry.ts';

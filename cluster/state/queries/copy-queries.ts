@@ -4,7 +4,7 @@
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { type File, type Entry, hasValidPath } from '../model/entry.ts';

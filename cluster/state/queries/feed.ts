@@ -13,7 +13,7 @@ import { countSchema } from '../../../codec/ids.ts';
 import type { Change, DirectoryMove } from '../../../codec/tracker/tree-rpc.ts';
 import { lockOf } from '../access/access.ts';
 import { fromHex } from '../base/bytes.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import { lostPrefixesOf } from '../base/past-contents.ts';
 import type { Directory, Move } from '../model/directories.ts';
 import type { Entry } from '../model/entry.ts';

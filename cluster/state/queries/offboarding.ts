@@ -11,7 +11,7 @@ import { nextOwnerOf } from '../access/next-owner.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
 import { requirePerson } from '../access/people.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { AppPassword } from '../model/app-passwords.ts';
 import type { File } from '../model/entry.ts';
 import type { Link } from '../model/gateway-records.ts';

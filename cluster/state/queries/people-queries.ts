@@ -3,7 +3,7 @@
 import { GROUP_ROWS_MAX, type NameSubject, type OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { isRetiredFrom, requireSession } from '../access/guards.ts';
 import { hasAcceptedGroup, requireSubjectExists } from '../access/people.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { State } from '../model/state.ts';
 import { additionOf, nextPageKey, type PageParams } from './queries.ts';

@@ -5,7 +5,7 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
 import { HOLDERS_REPORTED_MAX } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Daemon } from '../model/records.ts';

@@ -4,7 +4,7 @@ import { fileNameOfPath, leafName, parentOf, pathOfFileName, pathProblem } from 
 import { getOrInsert } from '../../../codec/maps.ts';
 import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
 import { hasOldRules } from '../base/limits.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import { nameAfter } from '../model/entries.ts';

@@ -1,5 +1,5 @@
 // Reads tables as lazy sequences. No statement stays open between two items, so the caller may run other queries meanwhile.
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 
 const FIRST_PAGE_ROWS = 32;
 const PAGE_ROWS_MAX = 512;

@@ -1,7 +1,7 @@
 // The records of locks, which follow their entries through changes of the tree. The commands are in rules/files/locks.ts.
 
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { State } from '../model/state.ts';
 import type { Lock } from '../model/tree-records.ts';
 

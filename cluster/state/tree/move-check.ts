@@ -6,7 +6,7 @@ import type { Refusal } from '../../../codec/tracker/tree-rpc.ts';
 import { isLockedAgainst, lockOf } from '../access/access.ts';
 import { utf8Size } from '../base/bytes.ts';
 import { hasOldRules, MOVED_SINGLY_MAX } from '../base/limits.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Directory } from '../model/directories.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';

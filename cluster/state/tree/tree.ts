@@ -6,7 +6,7 @@
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { lockOf } from '../access/access.ts';
 import { hasOldRules } from '../base/limits.ts';
-import { compareText } from '../base/ordered.ts';
+import { compareText } from '../base/sorted-list.ts';
 import { NO_CONTENT, withPast } from '../base/past-contents.ts';
 import type { Directory } from '../model/directories.ts';
 import type { EntryChange, Place } from '../model/entries.ts';

@@ -7,7 +7,7 @@ import { orNull } from '../../or-null.ts';
 import { stripBom } from '../../text/typed-text.ts';
 import { warnOnStderr } from '../../text/warning.ts';
 import { SYSTEM } from './kind.ts';
-import { homeDir } from './places.ts';
+import { homeDir } from './default-paths.ts';
 
 /** Matches a path's first component if it may stand for the home directory. */
 const HOME = /^(?:~([\w.-]*)|\$HOME|\$\{HOME\}|%USERPROFILE%|\$env:USERPROFILE)(?=$|[/\\])/;

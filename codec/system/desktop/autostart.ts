@@ -9,7 +9,7 @@ import { orNull } from '../../or-null.ts';
 import { isOutOfSpace } from '../base/errno.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
-import { configDir, homeDir, stateDir } from '../base/places.ts';
+import { configDir, homeDir, stateDir } from '../base/default-paths.ts';
 import { systemProgram } from '../base/tools.ts';
 import { replaceFileSync } from '../files/durable.ts';
 import { makePrivateDirectory } from '../files/private.ts';

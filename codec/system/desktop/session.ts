@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
-import { runtimeDir } from '../base/places.ts';
+import { runtimeDir } from '../base/default-paths.ts';
 import { findTool, runTool } from '../base/tools.ts';
 
 type Env = NodeJS.ProcessEnv;

@@ -4,7 +4,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
-import { stateDir } from '../base/places.ts';
+import { stateDir } from '../base/default-paths.ts';
 
 /** The `application_id` of such a backup: "MTKY". */
 export const KEY_BACKUP_ID = 0x4d544b59;

@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { shellWord } from '../base/shell-word.ts';
 import { HAS_MODES } from '../base/users.ts';
-import { restrictAcl, restrictAclCommand, hasPublicAcl } from './windows-rights.ts';
+import { restrictAcl, restrictAclCommand, hasPublicAcl } from './windows-acl.ts';
 
 const OTHERS = 0o077;
 

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { orNull } from '../../or-null.ts';
-import { ownServerDir, ownTrackerDir } from '../base/places.ts';
+import { ownServerDir, ownTrackerDir } from '../base/default-paths.ts';
 
 const lastStartSchema = v.object({ gateway_dir: v.string() });
 const RESERVE_SHARE = 1 / 10;

@@ -6,7 +6,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { SYSTEM } from '../base/kind.ts';
-import { stateDir } from '../base/places.ts';
+import { stateDir } from '../base/default-paths.ts';
 import { replaceFileSync } from '../files/durable.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 import { isRunning } from '../process/processes.ts';

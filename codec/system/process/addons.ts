@@ -11,7 +11,7 @@ import { orNull } from '../../or-null.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { explainOldSystem } from '../base/libraries.ts';
 import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
-import { stateDir } from '../base/places.ts';
+import { stateDir } from '../base/default-paths.ts';
 import { HAS_PROC_FD, pathThroughFd } from '../files/open-files.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { defaultPeerDir, defaultSocket, startRecordsDir } from '../../../codec/system/base/places.ts';
+import { defaultPeerDir, defaultSocket, startRecordsDir } from '../../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 
 const lastStartSchema = v.object({

@@ -3,7 +3,7 @@
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TransferLimits } from '../../network/flow/ports.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type ControlContext, fileRefOf } from '../base/context.ts';
 
 type Methods =

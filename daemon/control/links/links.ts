@@ -15,7 +15,7 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
 import { publishChangesAt } from './link-changes.ts';
-import { finishLinkChecks, ignoredUploadsOf, type LinkDeps, inspectLink } from './link-survey.ts';
+import { finishLinkChecks, ignoredUploadsOf, type LinkDeps, inspectLink } from './link-inspection.ts';
 
 export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = deps;

@@ -11,7 +11,7 @@ import {
   requireSocketPath,
   runtimeDir,
   runtimeSocket,
-} from '../../../codec/system/base/places.ts';
+} from '../../../codec/system/base/default-paths.ts';
 import { HAS_PIPES } from '../../../codec/system/network/pipes.ts';
 import { listenInPrivateDirectory } from './listen.ts';
 

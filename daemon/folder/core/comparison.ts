@@ -1,7 +1,7 @@
 // Classifies a directory's files by what a first sync would do with each. docs/folders.md has the table.
 import type { ComparisonFinding } from '../../../codec/control/preview-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
-import type { GroupHistory } from './group-past.ts';
+import type { GroupHistory } from './group-history.ts';
 
 /** The most paths remembered for one content. A licence text may be at thousands of paths. */
 const TWINS_MAX = 16;

@@ -7,7 +7,7 @@
 // A retired version is an earlier version of a file, or any version of a removed file.
 import type { Neighbours, TenantReport } from './shared-disk.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
-import { diskUsageOf, peakDiskUsageOf, type ContentSize } from './room.ts';
+import { diskUsageOf, peakDiskUsageOf, type ContentSize } from './disk-usage.ts';
 
 /** A current version is evicted only while this many other keepers have it and are online: an offline one may never return. */
 export const OTHER_KEEPERS_MIN = 2;

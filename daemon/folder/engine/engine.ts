@@ -23,7 +23,7 @@ import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
-import { buildParts, type Deps } from './round/parts.ts';
+import { buildParts, type Deps } from './round/deps.ts';
 import { TaskQueue } from './round/task-queue.ts';
 import { type FolderStatus, folderStatusOf } from './status.ts';
 import { FolderView } from './view.ts';

@@ -12,7 +12,7 @@ import type { CallSettings, TrackerClient } from '../../network/trackers/client.
 import { hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
 import { FirstSyncPredictor, type GroupEntry, type FileVerdict } from '../core/comparison.ts';
 import { findingsOf } from '../core/findings.ts';
-import { GroupHistory } from '../core/group-past.ts';
+import { GroupHistory } from '../core/group-history.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
 import type { FoundFile } from './preview-walk.ts';
 

@@ -8,7 +8,7 @@ import { fileNameOfPath, pathOfFileName } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
-import type { LocalVersion, ServableShare } from '../../storage/database/share-store.ts';
+import type { LocalVersion, ServableShare } from '../../storage/database/share-table.ts';
 import { hasContent, isIntact, isSame, type Local, type Row } from '../core/entries.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import { sentenceOf } from '../rules/failures.ts';

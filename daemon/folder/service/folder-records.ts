@@ -1,7 +1,7 @@
 // The table `folders` in the daemon's database: which directories a user syncs, watches or keeps, and how.
 
 import type { Statement } from 'better-sqlite3';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 import type { FolderRecord, StoppedFile } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
 import { SETTINGS_FORMAT } from '../rules/settings-format.ts';

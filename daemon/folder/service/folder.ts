@@ -24,7 +24,7 @@ import { OfficeLocks } from '../locks/office-locks.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { FolderTrackers } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { UnderReplicatedFiles } from './thin-files.ts';
+import { UnderReplicatedFiles } from './under-replicated-files.ts';
 import { listVersions } from './version-listing.ts';
 
 /** The engine blocks the daemon's thread for at most about this long. */

@@ -16,7 +16,7 @@ import type { DirectoryIdentity } from '../../base/system/directory-handle.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { FolderTransfers, ProofTransfers } from '../../network/flow/folder-ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import type { LocalCopy } from '../../storage/local-content/holder.ts';
 import type { FolderPort } from '../../transfers/shares/folder-port.ts';

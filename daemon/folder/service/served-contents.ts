@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { NamedFolderFiles } from '../../network/flow/folder-ports.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim, ContentKey, Holder, LocalCopy, CopyPurpose } from '../../storage/local-content/holder.ts';
 import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';

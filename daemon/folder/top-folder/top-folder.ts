@@ -5,7 +5,7 @@ import type { Logger } from 'pino';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
 import { MtError, toMtError, withCommand } from '../../../codec/errors.ts';
-import { homeDir } from '../../../codec/system/base/places.ts';
+import { homeDir } from '../../../codec/system/base/default-paths.ts';
 import { hasTopMarker, markTopFolder, requireTopFolderLocation } from '../../../codec/system/files/top-folder.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
@@ -13,7 +13,7 @@ import type { CallSettings } from '../../network/trackers/client.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
 import { type Account, Provisioner, type TopSetting, type ProvisioningResult, type ProvisionerDeps } from './provisioner.ts';
 import { requireRoomForStore } from './store-room.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import * as fastq from 'fastq';
 
 /** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */

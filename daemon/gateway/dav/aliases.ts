@@ -4,7 +4,7 @@
 // the file once more.
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { join, leafName, parentOf } from '../../../codec/group-path.ts';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 
 /**
  * The maximum number of aliases across all passwords. The oldest are deleted first, which also clears those of revoked

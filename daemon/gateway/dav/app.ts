@@ -8,7 +8,7 @@ import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { IgnoreRules } from '../../folder/rules/ignore.ts';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 import type { GroupTree } from '../../transfers/reader/group-tree.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { RouteContext } from '../http/context.ts';

@@ -8,7 +8,7 @@ import { hexOf } from '../../base/system/hex.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody } from '../http/exchange.ts';
 import { caseCollisionError } from '../http/member-uploads.ts';
 import { requireParent } from './app.ts';
-import { exists, isFileOrFree, type DavResource } from './places.ts';
+import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal, notFoundError } from './refusals.ts';
 import type { FileContent } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';

@@ -2,7 +2,7 @@
 // it expires. A token is valid only while the lock that it was issued for is in force, so `mt unlock` revokes it too. A
 // staged name has only a token.
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 
 /** A row of `dav_locks`. The columns are described in process/data-dir.ts. */

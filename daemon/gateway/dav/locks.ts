@@ -11,7 +11,7 @@ import { pathOf } from '../http/exchange.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireUsableName, storeFile } from './edits.ts';
 import type { DavLock } from './lock-table.ts';
-import { exists, isFileOrFree, type DavResource } from './places.ts';
+import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal } from './refusals.ts';
 import { emptyContent } from './staged-files.ts';
 import { lockedError, type WriteRequest } from './write-request.ts';

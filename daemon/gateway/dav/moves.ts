@@ -17,7 +17,7 @@ import { DAV_LIMITS } from '../http/limits.ts';
 import { requireParent } from './app.ts';
 import { removeResource, isStaged, makeDirectory, requireUsableName, storeFile } from './edits.ts';
 import { releaseLock } from './locks.ts';
-import { exists, isFileOrFree, type DavResource } from './places.ts';
+import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal, notFoundError } from './refusals.ts';
 import { type FileContent, isCopy, stagedNodeOf, type StagedName } from './staged-files.ts';
 import { isBackupName, type StagedKind } from './staged-names.ts';

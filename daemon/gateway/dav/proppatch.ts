@@ -14,7 +14,7 @@ import {
 } from '../../../codec/http/xml.ts';
 import { pathOf } from '../http/exchange.ts';
 import type { AppAccess } from './app.ts';
-import { exists, type DavResource } from './places.ts';
+import { exists, type DavResource } from './resources.ts';
 import { notFoundError } from './refusals.ts';
 import type { WriteRequest } from './write-request.ts';
 

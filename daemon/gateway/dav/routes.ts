@@ -10,7 +10,7 @@ import { sendText } from '../../../codec/http/send-file.ts';
 import { respondToOptions, READ_METHODS, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
-import type { Sqlite } from '../../storage/database/store.ts';
+import type { Sqlite } from '../../storage/database/database.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from '../http/context.ts';
 import { type AuditedDownloader, memberDownloaderOf, type TreeRoot } from '../http/downloads.ts';

@@ -12,7 +12,7 @@ import type { Exchange } from '../http/exchange.ts';
 import type { AppAccess } from './app.ts';
 import { isSatisfied, type IfList, hasCondition, parseIf } from './if-header.ts';
 import type { DavLock, LockTable } from './lock-table.ts';
-import { exists, findResource, type DavResource } from './places.ts';
+import { exists, findResource, type DavResource } from './resources.ts';
 import { DavRefusal } from './refusals.ts';
 import { stagedNodeOf, type StagedFiles } from './staged-files.ts';
 

@@ -2,7 +2,7 @@
 // hash of a whole piece. Whatever does not arrive here is left to the reader, which tries again and explains a failure.
 import type { FileNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { BatchConnectionPool } from '../../transfers/fetch/batch/batch-links.ts';
+import { BatchConnectionPool } from '../../transfers/fetch/batch/batch-connection-pool.ts';
 import { BatchRound } from '../../transfers/fetch/batch/round.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import type { Reader } from '../../transfers/reader/reader.ts';

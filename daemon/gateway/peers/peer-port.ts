@@ -18,7 +18,7 @@ import { type AdmittedPeer, PeerListener } from '../../network/peer/listener.ts'
 import { LocalAddresses } from '../../network/peer/nat/local-addresses.ts';
 import { ReversalRequester } from '../../network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from '../../network/peer/nat/reversal-responder.ts';
-import { PeerServer } from '../../network/peer/serve/serving.ts';
+import { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import { closeResources, makeResources, type SwarmResources } from '../../network/peer/swarm/resources.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { makeTrackerPort, bearerParamsOf } from '../../network/trackers/tracker-port.ts';

@@ -3,7 +3,7 @@
 // with another id adds its addresses, and removes none.
 import { formatAddress } from '../../../codec/ids.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-table.ts';
 
 /** The maximum number of addresses kept from earlier clusters: enough for a few. */
 const EARLIER_MAX = 16;

@@ -11,7 +11,7 @@ import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { loadSettings } from '../../../codec/service/settings.ts';
 import { IS_SUPERVISED } from '../../../codec/service/supervised.ts';
-import { defaultTrackerInfoPath, stateDir } from '../../../codec/system/base/places.ts';
+import { defaultTrackerInfoPath, stateDir } from '../../../codec/system/base/default-paths.ts';
 import { joinUnits, parseCacheSize, parseQuota } from '../../../codec/text/typed-size.ts';
 import { readLastStart } from '../../base/process/last-start.ts';
 import { CACHE_BYTES_DEFAULT } from '../../transfers/reader/slice-cache.ts';

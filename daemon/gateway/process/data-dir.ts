@@ -7,7 +7,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { lockPrivateDir } from '../../../codec/service/private-dir.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { stateError } from '../../base/system/disk-error.ts';
-import { openDurably, type Sqlite } from '../../storage/database/store.ts';
+import { openDurably, type Sqlite } from '../../storage/database/database.ts';
 
 const VERSION_1 = `
 CREATE TABLE settings (

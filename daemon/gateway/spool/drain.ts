@@ -10,7 +10,7 @@ import type { Result } from '../../../codec/wire/rpc.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
 import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { requestProof } from '../../transfers/proof/asker.ts';
+import type { requestProof } from '../../transfers/proof/requester.ts';
 import { gatherProof, type Proof } from '../../transfers/proof/gather.ts';
 import { unlessAborted } from '../../transfers/reader/read-ahead.ts';
 import type { PeerPort } from '../peers/peer-port.ts';

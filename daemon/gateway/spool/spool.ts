@@ -23,13 +23,13 @@ import { type FileIdentity, identityOf } from '../../base/system/file-identity.t
 import { hexOf } from '../../base/system/hex.ts';
 import { type DestroyReason, diskReserveOf } from '../../folder/core/retention.ts';
 import { isRetryable } from '../../network/trackers/errors.ts';
-import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/database.ts';
 import { FileHasher } from '../../storage/disk/hash.ts';
 import { HashPool } from '../../storage/disk/hash-pool.ts';
 import { type PieceIo, pieceIoFor } from '../../storage/disk/piece-io.ts';
 import type { ContentKey, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
-import { IncrementalHasher } from './early-hashes.ts';
-import { diskFullError, FILE_BYTES_MIN, spoolFullError, RESERVATION_STEP_BYTES, UNSYNCED_SHARE, unsyncedQuotaError } from './room.ts';
+import { IncrementalHasher } from './incremental-hasher.ts';
+import { diskFullError, FILE_BYTES_MIN, spoolFullError, RESERVATION_STEP_BYTES, UNSYNCED_SHARE, unsyncedQuotaError } from './quota.ts';
 import { type Sender, type StagedFile, Staging } from './staging.ts';
 import { type Registrar, allocateRequestId } from './stored-requests.ts';
 import { SyncedGroups } from './synced-groups.ts';

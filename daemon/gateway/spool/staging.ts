@@ -17,11 +17,11 @@ import { StatementCache } from '../../../codec/statement-cache.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';
 import { syncDirectory } from '../../../codec/system/files/durable.ts';
 import { isDiskFull } from '../../base/system/disk-error.ts';
-import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from '../../storage/database/database.ts';
 import type { PieceIo } from '../../storage/disk/piece-io.ts';
 import { unlessAborted } from '../../transfers/reader/read-ahead.ts';
-import type { IncrementalHasher } from './early-hashes.ts';
-import { diskFullError, FILE_BYTES_MIN, RESERVATION_STEP_BYTES } from './room.ts';
+import type { IncrementalHasher } from './incremental-hasher.ts';
+import { diskFullError, FILE_BYTES_MIN, RESERVATION_STEP_BYTES } from './quota.ts';
 import { UploadWriter } from './upload-writer.ts';
 
 /** How long a staged file is kept after its last progress. */

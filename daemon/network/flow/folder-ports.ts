@@ -6,7 +6,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { CopyClaim } from '../../storage/local-content/holder.ts';
 
 /** One version of a group's file. */

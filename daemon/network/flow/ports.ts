@@ -10,7 +10,7 @@ import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { BanReason } from '../../pieces/types.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';

@@ -15,8 +15,8 @@ import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.t
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { SocketReader } from './connection/link-reader.ts';
-import { PeerConnection } from './connection/peer-link.ts';
+import { SocketReader } from './connection/socket-reader.ts';
+import { PeerConnection } from './connection/peer-connection.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { HIGH_LATENCY_MS, ParallelStreams } from './parallel-streams.ts';
 

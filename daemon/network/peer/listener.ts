@@ -29,7 +29,7 @@ import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import type { FileAttributes } from '../../base/system/attributes.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../base/system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { PeerConnection } from './connection/peer-link.ts';
+import { PeerConnection } from './connection/peer-connection.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 
 /** How long a socket stays open to deliver a refusal. */

@@ -14,7 +14,7 @@ import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { type RetryState, deadlineErrorOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { openStreamToTracker, explainUnsupportedMethod, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';

@@ -4,7 +4,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { GATEWAY_PORT_DEFAULT } from '../../../codec/control/gateway-options.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-table.ts';
 import { StoredProxy } from './proxy.ts';
 import { type Route, tunnelRoutesOf } from './routes.ts';
 

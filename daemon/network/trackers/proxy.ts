@@ -2,7 +2,7 @@
 import type { ProxyVariables } from '../../../codec/control/proxy-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import type { Setting, SettingsTable } from '../../storage/database/settings-store.ts';
+import type { Setting, SettingsTable } from '../../storage/database/settings-table.ts';
 
 /** The reason why a proxy setting cannot be used. It never quotes the setting, which may contain a password. */
 export interface UnusableProxy {

@@ -7,7 +7,7 @@ import { fingerprintOf, verifyTrackerChain } from '../../../codec/auth/identity.
 import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import type { Route } from './routes.ts';
 
 export class ClusterTrust {

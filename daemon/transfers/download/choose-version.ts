@@ -4,7 +4,7 @@ import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { DataPlanePorts, DownloadRequest, LocatedFile, VersionStatus } from '../../network/flow/ports.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import { callOptions, type LocatedContent, locate } from '../fetch/locating.ts';
 import type { EarlierCopy } from './destination.ts';
 import { isAnyUntouched } from './newer-version.ts';

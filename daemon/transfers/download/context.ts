@@ -1,7 +1,7 @@
 // The dependencies that the modules of a user's download share.
 
 import type { DataPlanePorts } from '../../network/flow/ports.ts';
-import type { DownloadRecord, DownloadTable } from '../../storage/database/download-store.ts';
+import type { DownloadRecord, DownloadTable } from '../../storage/database/download-table.ts';
 import type { OpenContext } from '../fetch/context.ts';
 
 export interface DownloadContext extends OpenContext {

@@ -11,7 +11,7 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { findIdenticalCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';

@@ -8,8 +8,8 @@ import { FSYNC_OPEN_FLAGS, isFailedFlush } from '../../../codec/system/files/dur
 import { bootId } from '../../../codec/system/process/boot.ts';
 import { exists } from '../../base/system/exists.ts';
 import type { SharePort } from '../../network/flow/ports.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { dropUnflushed } from '../../storage/disk/resume.ts';
 import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';

@@ -6,7 +6,7 @@ import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { exists } from '../../base/system/exists.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import { removePart } from '../fetch/directory.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';

@@ -22,7 +22,7 @@ import { locate } from '../fetch/locating.ts';
 import { noSourceError } from '../fetch/reasons.ts';
 import { requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
-import { downloadResultOf, destinationBusyError, storedError } from './answers.ts';
+import { downloadResultOf, destinationBusyError, storedError } from './results.ts';
 import { chooseVersion } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
 import { type Destination, type EarlierCopy, resolvesToDestination, createPartFile, resolveDestination } from './destination.ts';

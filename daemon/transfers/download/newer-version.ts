@@ -7,8 +7,8 @@ import { decodeManifest, manifestHash as hashOf } from '../../../codec/content/m
 import { MtError, nullOn } from '../../../codec/errors.ts';
 import { openWithoutSymlinks } from '../../base/system/directory-handle.ts';
 import type { DataPlanePorts, LocatedFile, SharePort } from '../../network/flow/ports.ts';
-import type { DownloadRecord, NewContent } from '../../storage/database/download-store.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { DownloadRecord, NewContent } from '../../storage/database/download-table.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import { findAddedEntry } from '../../storage/disk/tree/added.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import type { DownloadContext } from './context.ts';

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import { forEachConcurrently } from '../../base/system/concurrently.ts';
-import type { ServableShare } from '../../storage/database/share-store.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
 import { Basis } from '../fetch/delta/basis.ts';
 
 const READ_SIZE = 1024 * 1024;

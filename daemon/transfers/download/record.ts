@@ -1,7 +1,7 @@
 // What follows from a download's stored record: its request to the swarm, and why it is stalled.
 import { type ErrorCode, MtError } from '../../../codec/errors.ts';
 import type { LocatedFile, TrackerPort, VersionRef } from '../../network/flow/ports.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { SwarmRequest } from '../fetch/context.ts';
 import type { StallReason } from '../fetch/reasons.ts';
 

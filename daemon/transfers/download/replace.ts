@@ -11,7 +11,7 @@ import type { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import { exists } from '../../base/system/exists.ts';
 import { findInsecureAncestor } from '../../base/system/other-users.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import { removeStaging } from '../../storage/disk/unpack.ts';
 import { withDownloadDirectory, replacedError } from '../fetch/directory.ts';
 

@@ -11,7 +11,7 @@ import type {
   DownloadRecord,
   DownloadTable,
   NewContent,
-} from '../../storage/database/download-store.ts';
+} from '../../storage/database/download-table.ts';
 import type { PieceFile } from '../../storage/disk/piece-file.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 

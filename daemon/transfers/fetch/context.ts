@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { PeerPorts, VersionRef } from '../../network/flow/ports.ts';
 import type { Dialler } from '../../network/peer/dial.ts';
-import type { PeerServer } from '../../network/peer/serve/serving.ts';
+import type { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
 
 /** The dependencies of everything that fetches content. */

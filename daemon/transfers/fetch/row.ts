@@ -2,7 +2,7 @@
 
 import { pickCause } from '../../../codec/causes/causes.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
-import type { DownloadRecord } from '../../storage/database/download-store.ts';
+import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import type { StallReason } from './reasons.ts';
 
 /** A download's live figures: bytes on disk, bytes per second, and active sources. */

@@ -8,7 +8,7 @@ import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { formatAddress } from '../../../codec/ids.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { LocatedFile, VersionRef } from '../../network/flow/ports.ts';
-import type { PeerConnection } from '../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import { dial } from '../../network/peer/dial.ts';
 import type { Swarm } from '../../network/peer/swarm/swarm.ts';
 import type { FetchContext } from './context.ts';

@@ -7,13 +7,13 @@ import type { Manifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { LocatedFile } from '../../network/flow/ports.ts';
 import { DownloadBudget } from '../../network/peer/connection/download-budget.ts';
-import type { PeerConnection } from '../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import { Sources } from '../fetch/sources.ts';
 import { type ContentRef, versionRefOf } from './ports.ts';
 import type { Demand } from './read-ahead.ts';
-import { SeederConnection, type SliceRequest, SeederSpeed } from './seeder-link.ts';
+import { SeederConnection, type SliceRequest, SeederSpeed } from './seeder-connection.ts';
 
 const CHECK_INTERVAL_MS = 100;
 /** A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast. */

@@ -10,9 +10,9 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 import { wasGroupRecreated } from '../../network/trackers/group-identity.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
-import type { EarlierCopy } from '../../storage/database/earlier-store.ts';
-import type { StoredSession } from '../../storage/database/settings-store.ts';
-import type { ShareRecord } from '../../storage/database/share-store.ts';
+import type { EarlierCopy } from '../../storage/database/earlier-copy-table.ts';
+import type { StoredSession } from '../../storage/database/settings-table.ts';
+import type { ShareRecord } from '../../storage/database/share-table.ts';
 import type { LostVersions } from './lost-versions.ts';
 import type { Shares } from './registry.ts';
 

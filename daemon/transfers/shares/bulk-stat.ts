@@ -3,7 +3,7 @@
 import { basename, dirname } from 'node:path';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { sameFile } from '../../base/system/file-identity.ts';
-import type { ShareRecord } from '../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../storage/database/share-table.ts';
 import { runTreeJob, STATS_LENGTH } from '../../storage/disk/tree/tree-thread.ts';
 
 /** For fewer files in one directory, a worker job is not worth its cost. */

@@ -4,7 +4,7 @@ import { lstat, opendir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { closing } from '../../../codec/closing.ts';
 import { identityOf } from '../../base/system/file-identity.ts';
-import type { EarlierCopy } from '../../storage/database/earlier-store.ts';
+import type { EarlierCopy } from '../../storage/database/earlier-copy-table.ts';
 import { matchTreeBySizes } from '../../storage/disk/tree/same-tree.ts';
 import { compareShare, readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 

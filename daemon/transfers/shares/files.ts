@@ -8,7 +8,7 @@ import { SHORTFALLS_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { fileArgument, shellWord } from '../../../codec/system/base/shell-word.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
-import type { ShareRecord } from '../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../storage/database/share-table.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { damagedAmong } from './records.ts';
 

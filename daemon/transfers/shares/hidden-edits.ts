@@ -3,7 +3,7 @@
 // differ.
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ShareChange, ShareRecord } from '../../storage/database/share-store.ts';
+import type { ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 import { readTreeIndex, withIdentity } from '../../storage/disk/tree/tree-index.ts';
 
 /**

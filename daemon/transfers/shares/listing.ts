@@ -1,6 +1,6 @@
 // Builds the rows of `mt show_shares`: each share with the current state of its file.
 import type { ShareRow } from '../../../codec/control/control-api.ts';
-import type { ShareRecord } from '../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../storage/database/share-table.ts';
 import { statUnchanged } from './bulk-stat.ts';
 import type { Shares } from './registry.ts';
 

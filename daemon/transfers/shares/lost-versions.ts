@@ -14,7 +14,7 @@ import { wasGroupRecreated } from '../../network/trackers/group-identity.ts';
 import { rowsIn } from '../../network/trackers/listing.ts';
 import { checkPurged } from '../../network/trackers/purged.ts';
 import { hasVersion } from '../../network/trackers/tracker-port.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import type { Shares } from './registry.ts';
 
 /**

@@ -4,7 +4,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { VersionStatus } from '../../network/flow/ports.ts';
-import type { ServableShare, ShareChange, ShareRecord } from '../../storage/database/share-store.ts';
+import type { ServableShare, ShareChange, ShareRecord } from '../../storage/database/share-table.ts';
 
 type Files = Map<string, ShareRecord>;
 

@@ -8,17 +8,17 @@ import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
-import { type EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-store.ts';
-import type { OutboxRow } from '../../storage/database/outbox-store.ts';
-import type { StoredSession } from '../../storage/database/settings-store.ts';
+import { type EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
+import type { OutboxRow } from '../../storage/database/outbox-table.ts';
+import type { StoredSession } from '../../storage/database/settings-table.ts';
 import type {
   LocalVersion,
   ServableShare,
   ShareChange,
   ShareRecord,
   ShareTable,
-} from '../../storage/database/share-store.ts';
-import { type Sqlite, withoutFsync } from '../../storage/database/store.ts';
+} from '../../storage/database/share-table.ts';
+import { type Sqlite, withoutFsync } from '../../storage/database/database.ts';
 import { FILE_IS_GONE, unrecordedDownloadWarning, notSharedHere, unreportedStopError } from './errors.ts';
 import { type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';

@@ -14,7 +14,7 @@ import { sameFile } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../../network/trackers/client.ts';
 import { groupMadeAt } from '../../network/trackers/group-identity.ts';
-import type { LocalVersion, ServableShare, ShareRecord } from '../../storage/database/share-store.ts';
+import type { LocalVersion, ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { compareShare } from '../../storage/disk/tree/tree-index.ts';
 import { findHiddenEdit } from './hidden-edits.ts';

@@ -6,9 +6,9 @@ import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
-import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-store.ts';
-import type { StoredSession } from '../../storage/database/settings-store.ts';
-import type { ServableShare, ShareRecord } from '../../storage/database/share-store.ts';
+import type { EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
+import type { StoredSession } from '../../storage/database/settings-table.ts';
+import type { ServableShare, ShareRecord } from '../../storage/database/share-table.ts';
 import { type CopyState, copyStateOf } from './copy-state.ts';
 
 /** The part of the share registry that this file uses. */

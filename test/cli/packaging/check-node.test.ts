@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { checkPins } from '../../../cli/packaging/check-node.ts';
 import { TARGETS } from '../../../cli/packaging/targets.ts';
-import { SHARED_ONREAD_NODE_MAX } from '../../../daemon/network/peer/connection/link-reader.ts';
+import { SHARED_ONREAD_NODE_MAX } from '../../../daemon/network/peer/connection/socket-reader.ts';
 import { PROJECT } from '../../harness/program.ts';
 
 const read = (path: string): string => readFileSync(join(PROJECT, path), 'utf8');

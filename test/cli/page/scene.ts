@@ -1,7 +1,7 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
 import { DaemonClient } from '../../../cli/client/daemon-client.ts';
-import { generatePageKey } from '../../../cli/desktop/address/always.ts';
+import { generatePageKey } from '../../../cli/desktop/address/permanent-page.ts';
 import { type RunningPage, startPage } from '../../../cli/desktop/web/server.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';

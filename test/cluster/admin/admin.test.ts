@@ -5,7 +5,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../../cluster/persistence/archive.ts';
-import { DATABASE_FILE } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Ended, run, TestCluster, until } from '../harness.ts';

@@ -8,7 +8,7 @@ import { verifyArchive, verifyFromState } from '../../../cluster/admin/verify.ts
 import { type Archive, openArchive } from '../../../cluster/persistence/archive.ts';
 import { RecordTable } from '../../../cluster/persistence/record-table.ts';
 import { STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { closing } from '../../../codec/closing.ts';
 import { safety } from '../../harness/safety.ts';
 import { type Ended, run, type TestClient, TestCluster, until } from '../harness.ts';

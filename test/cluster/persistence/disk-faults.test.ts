@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WATERMARK_FILE } from '../../../cluster/persistence/store.ts';
+import { WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
 import { tamper, whyNoTampering } from '../../harness/syscalls.ts';

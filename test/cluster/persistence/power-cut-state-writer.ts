@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pointerSnapshotAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
 import { applyRows } from '../../../cluster/persistence/replay.ts';
 import { type StateImage, STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
-import { TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import { encodeCommand } from '../../../cluster/state/log/commands.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import { hashOfChunks, type RaftSnapshot } from '../../../cluster/persistence/raft-snapshot-table.ts';
-import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 import { Prng } from '../../sim/cluster/prng.ts';
 

@@ -8,7 +8,7 @@ import { sha256 } from '../../../cluster/node/base/digest.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { verifyRows } from '../../../cluster/persistence/replay.ts';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 import { DiskModel, traceDisk } from '../../harness/disk-trace.ts';
 import { SEED } from '../../harness/seed.ts';

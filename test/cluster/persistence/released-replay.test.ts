@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import { BINS } from '../../harness/program.ts';
 import { RELEASES, unpackRelease } from '../../harness/release.ts';
 import { SEED } from '../../harness/seed.ts';

@@ -5,7 +5,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { codeOf, run, type TestClient, type TestCluster, type TestTracker } from '../../cluster/harness.ts';
 import {
   again,

@@ -174,7 +174,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a record that has changed is not saved again',
-    file: 'cluster/state/storage/record-store.ts',
+    file: 'cluster/state/storage/record-storage.ts',
     find: 'this.#hash.subtract(record.hashedRow());\n    this.insert(record);',
     replace: 'this.#hash.subtract(record.hashedRow());\n    this.#unhashed.add(record);',
   },

@@ -4,7 +4,7 @@
 import * as assert from 'uvu/assert';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { MINUTE_MS } from '../../../codec/time.ts';
-import { peakDiskUsageOf } from '../../../daemon/folder/core/room.ts';
+import { peakDiskUsageOf } from '../../../daemon/folder/core/disk-usage.ts';
 import { listedIn, retiredOf } from '../../cluster/state/rows.ts';
 import { contentOf, ok, START_MS, World } from '../../cluster/state/world.ts';
 import { Clock, seededRandom } from '../swarm/clock.ts';

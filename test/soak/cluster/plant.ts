@@ -6,7 +6,7 @@ import Database from 'better-sqlite3';
 import { sumRow } from '../../../cluster/persistence/checksum.ts';
 import { contentOf, type EntryRow } from '../../../cluster/persistence/event-log.ts';
 import { RecordTable } from '../../../cluster/persistence/record-table.ts';
-import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 
 /** The tracker must not run. @throws when the command that made the group is not in the log, or a snapshot holds it already. */
 export function forget(dataDir: string, groupId: string): void {

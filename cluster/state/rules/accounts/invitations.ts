@@ -17,7 +17,7 @@ import { isOperatorSession } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { INVITATIONS_PER_USER_MAX } from '../../base/limits.ts';
-import { compareText } from '../../base/ordered.ts';
+import { compareText } from '../../base/sorted-list.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
 import { Exclusion, type Group, Invitation, Member, Redemption, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';

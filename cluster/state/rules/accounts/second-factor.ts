@@ -4,7 +4,7 @@ import { hasOperatorAuthenticator } from '../../access/operator.ts';
 import { isSecondFactorRequired } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
-import { compareText } from '../../base/ordered.ts';
+import { compareText } from '../../base/sorted-list.ts';
 import type { User } from '../../model/records.ts';
 import { Authenticator } from '../../model/second-factors.ts';
 import type { State } from '../../model/state.ts';

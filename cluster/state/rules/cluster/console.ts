@@ -19,7 +19,7 @@ import type { Session, User } from '../../model/records.ts';
 import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storeStatusOf } from '../../queries/store-queries.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
-import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
 import { addInvitation, revokeInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';

@@ -8,7 +8,7 @@ import type { User } from '../../model/records.ts';
 import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/offboarding.ts';
 import { revokeRedeemed, revokeInvitationsOf } from '../accounts/invitations.ts';
 import { suspendLink } from '../gateway/links.ts';
-import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { revokeLoginCodes } from '../accounts/login-codes.ts';
 import { releaseLocksOf } from '../files/locks.ts';
 import { retireFromAccount } from '../groups/computers.ts';

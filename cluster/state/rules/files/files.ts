@@ -19,7 +19,7 @@ import type { State } from '../../model/state.ts';
 import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
 import { fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf, addCompleteShare } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
-import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-room.ts';
+import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-quota.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
 import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
 import {

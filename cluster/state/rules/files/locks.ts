@@ -7,7 +7,7 @@ import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { lockOf, requireUnlocked } from '../../access/access.ts';
 import { requireFile, requireManager, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import { compareText } from '../../base/ordered.ts';
+import { compareText } from '../../base/sorted-list.ts';
 import type { Actor } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';

@@ -10,7 +10,7 @@ import type { State } from '../../model/state.ts';
 import { resolveAppPassword } from '../../queries/app-queries.ts';
 import { flatPrefixAt, stateOfEntry } from '../../tree/path-history.ts';
 import { directoryAt } from '../../tree/tree.ts';
-import { revokeAppPasswords, revokeAppPasswordsWithin } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords, revokeAppPasswordsWithin } from '../accounts/revoke-app-passwords.ts';
 
 /** Reports whether the group has links or app passwords that a replacement could affect. */
 export function hasLinksOrAppPasswords({ gateway, appPasswords }: State, group: Group): boolean {

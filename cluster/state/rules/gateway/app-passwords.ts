@@ -22,7 +22,7 @@ import type { State } from '../../model/state.ts';
 import { resolveAppPassword } from '../../queries/app-queries.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireUnusedKey } from '../accounts/browser-sessions.ts';
-import { revokeAppPasswords } from '../accounts/end-app-passwords.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { unknownGateway } from './gateway-keys.ts';
 

@@ -8,7 +8,7 @@ import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isRetiredFrom, requireGroup, requireMember } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
-import { compareText } from '../../base/ordered.ts';
+import { compareText } from '../../base/sorted-list.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
 import { addressOf, type Daemon, type Group, Session, type User } from '../../model/records.ts';

@@ -13,7 +13,7 @@ import {
 import { isSecondFactorRequired } from '../../access/second-factor.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
-import { compareText } from '../../base/ordered.ts';
+import { compareText } from '../../base/sorted-list.ts';
 import type { ResultOf } from '../../log/types.ts';
 import { removeKeeper } from '../../model/keepers.ts';
 import { type Daemon, type Group, keyOfDaemon, Retirement, type User } from '../../model/records.ts';

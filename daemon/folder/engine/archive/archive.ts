@@ -15,7 +15,7 @@ import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { membersOf } from '../bundles/contents.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
-import type { ArchivedFile, ArchiveDisposition } from '../database/archive-store.ts';
+import type { ArchivedFile, ArchiveDisposition } from '../database/archive-table.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import { confirmImported } from '../scan/imported.ts';
 import { unreadableEntry } from '../scan/observer.ts';

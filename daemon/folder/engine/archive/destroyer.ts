@@ -3,7 +3,7 @@
 import { isErrno } from '../../../base/system/disk-error.ts';
 import type { DestroyReason, RetentionStatus } from '../../core/retention.ts';
 import { destroyReason } from '../../core/retention.ts';
-import type { ArchivedFile } from '../database/archive-store.ts';
+import type { ArchivedFile } from '../database/archive-table.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 

@@ -11,7 +11,7 @@ import { hashBytes, withManifestHash } from '../../../storage/disk/hash-bytes.ts
 import { isIntact, type Local, mtimeMsOf } from '../../core/entries.ts';
 import { ARCHIVE_SHARE_DEFAULT, diskReserveOf } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
-import type { ArchivedFile } from '../database/archive-store.ts';
+import type { ArchivedFile } from '../database/archive-table.ts';
 import { PathRecords } from '../database/path-records.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import type { Workspace } from '../workspace/workspace.ts';

@@ -15,8 +15,8 @@ import { hasContent, isOsMetadata, isSame, type Row } from '../../core/entries.t
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import { DEBOUNCE_MS } from '../base/debounce.ts';
-import type { ArchiveDisposition } from '../database/archive-store.ts';
-import type { Deps } from '../round/parts.ts';
+import type { ArchiveDisposition } from '../database/archive-table.ts';
+import type { Deps } from '../round/deps.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { deleteOsMetadata } from '../scan/os-metadata.ts';
 

@@ -7,8 +7,8 @@
 
 import { leafName, parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hexOf } from '../../../base/system/hex.ts';
-import type { EarlierCopy } from '../../../storage/database/earlier-store.ts';
-import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import type { EarlierCopy } from '../../../storage/database/earlier-copy-table.ts';
+import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import type { Shares } from '../../../transfers/shares/registry.ts';
 import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stopStamp } from '../../core/entries.ts';
 import { diskPathWithin } from '../../disk/root.ts';
@@ -16,7 +16,7 @@ import { RootChanged } from '../../ports/disk.ts';
 import type { Rules } from '../../rules/ignore.ts';
 import type { StoppedFile } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';
-import type { Deps } from '../round/parts.ts';
+import type { Deps } from '../round/deps.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -5,7 +5,7 @@ import type { Row } from '../../core/entries.ts';
 import { isIdentical } from '../../core/entries.ts';
 import { unconfirmedBase } from '../../core/reconcile.ts';
 import { markOfLeftOut } from '../../core/selection.ts';
-import type { Deps } from '../round/parts.ts';
+import type { Deps } from '../round/deps.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /** Scans a directory for upload_file, and clears its `stopped` mark. @returns whether the group lacks the directory. */

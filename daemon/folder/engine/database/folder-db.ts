@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import Database, { type Statement } from 'better-sqlite3';
 import { FULL_FSYNC_PRAGMA } from '../../../../codec/system/files/durable.ts';
-import type { Sqlite } from '../../../storage/database/store.ts';
+import type { Sqlite } from '../../../storage/database/database.ts';
 import { PROGRESS_FORMAT } from './formats.ts';
 import { FIRST_PROGRESS, type Progress } from './progress.ts';
 import { knownVersionOf, migrate } from './schema.ts';

@@ -2,7 +2,7 @@
 
 import { newerDataError } from '../../../../codec/causes/newer-data.ts';
 import { leafName, parentOf } from '../../../../codec/group-path.ts';
-import type { Sqlite } from '../../../storage/database/store.ts';
+import type { Sqlite } from '../../../storage/database/database.ts';
 
 /** The SQL condition for files of the group whose local entry differs from its base. */
 export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;

@@ -10,7 +10,7 @@ import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
-import type { Deps } from '../round/parts.ts';
+import type { Deps } from '../round/deps.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';

@@ -3,7 +3,7 @@
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Content } from '../../core/keeper-plan.ts';
-import { diskUsageOf } from '../../core/room.ts';
+import { diskUsageOf } from '../../core/disk-usage.ts';
 import type { ListedVersion } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

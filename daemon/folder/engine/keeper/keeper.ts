@@ -23,8 +23,8 @@ import { ArchiveFetcher } from './archive-fetcher.ts';
 import { isBlocked, isOutdated, type InventoryItem, buildInventory } from './inventory.ts';
 import type { Shortfall } from './report.ts';
 import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
-import { diskUsageOf, peakDiskUsageOf } from '../../core/room.ts';
-import type { Deps } from '../round/parts.ts';
+import { diskUsageOf, peakDiskUsageOf } from '../../core/disk-usage.ts';
+import type { Deps } from '../round/deps.ts';
 import { PlanScheduler } from './schedule.ts';
 
 /** Without a limit, a change is followed by a plan within this time, or after ROUTINE_PAUSE. */

@@ -5,7 +5,7 @@ import type { Reason } from '../../../../codec/errors.ts';
 import type { Row } from '../../core/entries.ts';
 import type { Loss } from '../apply/lost-versions.ts';
 import { isBehind } from '../database/row-codec.ts';
-import type { Deps } from '../round/parts.ts';
+import type { Deps } from '../round/deps.ts';
 import { isBlocked } from './inventory.ts';
 import { usageOf } from './usage.ts';
 

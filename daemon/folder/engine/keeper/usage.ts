@@ -2,7 +2,7 @@
 
 import { decodeManifest } from '../../../../codec/content/manifest.ts';
 import type { Local } from '../../core/entries.ts';
-import { diskUsageOf } from '../../core/room.ts';
+import { diskUsageOf } from '../../core/disk-usage.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -28,7 +28,7 @@ import { isFormerDirectory, markOfFormer } from '../workspace/former-directories
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Stepper } from './directory-moves.ts';
 import { checkOldCopies } from './old-copies.ts';
-import type { Deps } from './parts.ts';
+import type { Deps } from './deps.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;

@@ -9,8 +9,8 @@ import { hashBytesOf } from '../../ports/trackers.ts';
 import { isRecovered } from '../archive/archive.ts';
 import { dropEndedLinkCopies } from '../archive/link-copies.ts';
 import { inPinnedBundles } from '../bundles/origins.ts';
-import type { ArchivedFile } from '../database/archive-store.ts';
-import type { Deps } from './parts.ts';
+import type { ArchivedFile } from '../database/archive-table.ts';
+import type { Deps } from './deps.ts';
 
 interface Candidate extends Lifetime, RetentionStatus {
   readonly file: ArchivedFile;

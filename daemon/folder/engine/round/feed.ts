@@ -15,7 +15,7 @@ import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { lostMarkOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
-import { inferOutcome } from './unanswered.ts';
+import { inferOutcome } from './unconfirmed-commit.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
 

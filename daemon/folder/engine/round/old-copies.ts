@@ -19,7 +19,7 @@ import { suspectOldMembers } from '../bundles/origins.ts';
 import { bundleSuccessorsOf } from '../bundles/successors.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Deps } from './parts.ts';
+import type { Deps } from './deps.ts';
 
 interface PastQuery {
   readonly path: string;

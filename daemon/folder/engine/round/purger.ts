@@ -8,10 +8,10 @@ import { isErrno } from '../../../base/system/disk-error.ts';
 import { isPurged } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { inPurgedBundles } from '../bundles/origins.ts';
-import type { ArchivedFile } from '../database/archive-store.ts';
+import type { ArchivedFile } from '../database/archive-table.ts';
 import type { BundleMember } from '../database/contents.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import type { Deps } from './parts.ts';
+import type { Deps } from './deps.ts';
 
 const STAGED_NAME = /^[0-9a-f]{64}/;
 

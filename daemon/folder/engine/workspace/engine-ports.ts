@@ -5,7 +5,7 @@ import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
 import type { DirectoryIdentity } from '../../../base/system/directory-handle.ts';
 import type { FolderTransfers } from '../../../network/flow/folder-ports.ts';
-import type { Sqlite } from '../../../storage/database/store.ts';
+import type { Sqlite } from '../../../storage/database/database.ts';
 import type { ProofPorts } from '../../../transfers/proof/gather.ts';
 import type { Shares } from '../../../transfers/shares/registry.ts';
 import type { SharedDisk } from '../../core/shared-disk.ts';

@@ -12,7 +12,7 @@ import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
-import { ArchiveTable } from '../database/archive-store.ts';
+import { ArchiveTable } from '../database/archive-table.ts';
 import { Contents } from '../database/contents.ts';
 import { FolderDb } from '../database/folder-db.ts';
 import { Trees } from '../database/trees.ts';

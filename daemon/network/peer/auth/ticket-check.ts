@@ -7,7 +7,7 @@ import type { FileRef } from '../../../../codec/ids.ts';
 import { contentsDigest } from '../../../../codec/tracker/batch.ts';
 import { sameBytes } from '../../../base/system/same-bytes.ts';
 import type { IdentityPort } from '../../flow/ports.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 import { type Revocation, Revocations } from './revocations.ts';
 
 /** What a ticket must name. Without a hash any version matches, and without a name any file. */

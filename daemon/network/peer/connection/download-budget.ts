@@ -1,7 +1,7 @@
 // Applies the download rate limit. A connection is not read again until its last bytes are charged to its download, so
 // downloads share the limit equally, however many sources each has.
 import type { Limiter } from '../../flow/limiter.ts';
-import type { PeerConnection } from './peer-link.ts';
+import type { PeerConnection } from './peer-connection.ts';
 
 let budgetCount = 0;
 

@@ -4,7 +4,7 @@
 // One TCP stream starts too slowly over a long round trip. Several distant receivers get one socket each and are paced,
 // because together they would overflow the router's queue.
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
-import type { SocketWriter } from './link-writer.ts';
+import type { SocketWriter } from './socket-writer.ts';
 
 /** The half-life of the moving average of each socket's throughput. */
 const HALF_LIFE_MS = 1_000;

@@ -6,7 +6,7 @@ import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
 import { BATCHES_PER_CONNECTION_MAX } from '../../../../codec/tracker/batch.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
+import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import type { BatchReader } from './batch-reader.ts';
 

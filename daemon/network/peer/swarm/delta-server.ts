@@ -4,8 +4,8 @@ import { LRUCache } from 'lru-cache';
 import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../../codec/content/chunk-signatures.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { ExtensionMessage, PieceRanges } from '../connection/link-messages.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { ExtensionMessage, PieceRanges } from '../connection/peer-messages.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 
 /** Queued requests per peer. Our own client sends fewer at once. */
 export const DELTA_REQUESTS_MAX = 64;

@@ -1,6 +1,6 @@
 // A peer in a swarm, with at most one connection in each direction.
 import type { NeighbourId } from '../../../pieces/types.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 
 export interface SwarmNeighbour {
   readonly id: NeighbourId;

@@ -11,8 +11,8 @@ import type { PieceJobResult } from '../../../storage/disk/piece-jobs.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { SocketReader } from '../connection/link-reader.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { SocketReader } from '../connection/socket-reader.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 
 /**
  * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which

@@ -8,8 +8,8 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { BufferPool } from '../../flow/buffer-pool.ts';
 import type { Limiter } from '../../flow/limiter.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { PieceRanges } from '../connection/link-messages.ts';
-import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-link.ts';
+import type { PieceRanges } from '../connection/peer-messages.ts';
+import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
 import { DELTA_REQUESTS_MAX } from './delta-server.ts';
 
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */

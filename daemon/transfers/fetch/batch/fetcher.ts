@@ -8,7 +8,7 @@ import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
-import { BatchConnectionPool } from './batch-links.ts';
+import { BatchConnectionPool } from './batch-connection-pool.ts';
 import { deliverFromLocalCopies } from './local.ts';
 import { type BatchItem, type MissedItem, BatchRound } from './round.ts';
 

@@ -9,8 +9,8 @@ import type { FetchedContent, WantedContent } from '../../../network/flow/folder
 import type { LocatedBatch } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import { NoSeeders } from '../reasons.ts';
-import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-link.ts';
-import type { BatchConnectionPool } from './batch-links.ts';
+import type { BatchConnection, ConnectionFailure, SourceRequest } from './batch-connection.ts';
+import type { BatchConnectionPool } from './batch-connection-pool.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
 import { verifiedManifest } from './verify.ts';
 

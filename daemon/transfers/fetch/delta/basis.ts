@@ -5,7 +5,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { DirectoryHandle, openWithoutSymlinks } from '../../../base/system/directory-handle.ts';
 import { readFully } from '../../../base/system/read-fully.ts';
 import type { BasisRun } from '../../../pieces/guesses.ts';
-import type { ServableShare } from '../../../storage/database/share-store.ts';
+import type { ServableShare } from '../../../storage/database/share-table.ts';
 import type { HashSource } from '../../../storage/disk/hash.ts';
 import { readTreeIndex, type TreeIndex } from '../../../storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../storage/disk/tree/tree-source.ts';

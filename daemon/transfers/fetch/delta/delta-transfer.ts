@@ -11,7 +11,7 @@ import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';
 import { BasisReferences } from './basis-references.ts';
-import { DeltaClient } from './delta-links.ts';
+import { DeltaClient } from './delta-client.ts';
 import { Patcher } from './patcher.ts';
 import type { OnPieceVerified } from './piece-pipeline.ts';
 import { reuseBasis } from './reuse.ts';

@@ -9,14 +9,14 @@ import {
   isRepeatedByte,
 } from '../../../../codec/content/chunk-signatures.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
-import type { PieceRanges } from '../../../network/peer/connection/link-messages.ts';
+import type { PieceRanges } from '../../../network/peer/connection/peer-messages.ts';
 import type { BasisRun } from '../../../pieces/guesses.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { SlotPool } from '../../../storage/disk/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
-import type { DeltaClient } from './delta-links.ts';
+import type { DeltaClient } from './delta-client.ts';
 import { piecesFitSlot, type OnPieceVerified, takeSlot } from './piece-pipeline.ts';
 
 /** Limits on the pieces in flight and their bytes. */

@@ -7,7 +7,7 @@ import { isMtError, MtError, nullOn } from '../../../../codec/errors.ts';
 import type { FileAttributes } from '../../../base/system/attributes.ts';
 import { rethrowAsFileError, fileError } from '../../../base/system/disk-error.ts';
 import type { LocatedFile } from '../../../network/flow/ports.ts';
-import type { PeerConnection } from '../../../network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
 import { Swarm } from '../../../network/peer/swarm/swarm.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
 import { type PieceFile, partMissingError } from '../../../storage/disk/piece-file.ts';

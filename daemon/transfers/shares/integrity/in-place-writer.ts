@@ -9,7 +9,7 @@ import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
 import { rethrowAsFileError, fileError } from '../../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
 import { readFully } from '../../../base/system/read-fully.ts';
-import type { ShareChange, ShareRecord } from '../../../storage/database/share-store.ts';
+import type { ShareChange, ShareRecord } from '../../../storage/database/share-table.ts';
 import { fileAt, readTreeIndex, withIdentity } from '../../../storage/disk/tree/tree-index.ts';
 import { falseIfUnreadable } from './check-pieces.ts';
 import { saveDamagedCopy } from './damaged-copy.ts';

@@ -3,7 +3,7 @@
 
 import type { Logger } from 'pino';
 import { every, type Ticker } from '../../../base/system/ticks.ts';
-import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { statUnchanged } from '../bulk-stat.ts';
 import type { Shares } from '../registry.ts';
 import type { MovedShareFinder } from './finder.ts';

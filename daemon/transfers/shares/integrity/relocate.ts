@@ -5,7 +5,7 @@ import { closing } from '../../../../codec/closing.ts';
 import { encodeManifest, manifestHash } from '../../../../codec/content/manifest.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
-import type { LocalVersion } from '../../../storage/database/share-store.ts';
+import type { LocalVersion } from '../../../storage/database/share-table.ts';
 import type { FileHasher } from '../../../storage/disk/hash.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Shares } from '../registry.ts';

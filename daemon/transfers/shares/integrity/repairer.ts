@@ -13,7 +13,7 @@ import { userFileKey } from '../../../../codec/ids.ts';
 import { every, type Ticker } from '../../../base/system/ticks.ts';
 import type { DataPlane } from '../../../network/flow/ports.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
-import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { notSharedHere } from '../errors.ts';
 import { damagedAmong } from '../records.ts';

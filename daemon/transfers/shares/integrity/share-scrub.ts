@@ -9,7 +9,7 @@ import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../../codec/ids.ts';
 import { sameFile } from '../../../base/system/file-identity.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
-import type { ShareRecord } from '../../../storage/database/share-store.ts';
+import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { stopPage, isPageRunning, launchUrlOf, generatePageKey } from '../../../../cli/desktop/address/always.ts';
+import { stopPage, isPageRunning, launchUrlOf, generatePageKey } from '../../../../cli/desktop/address/permanent-page.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
 import { refuses } from '../../control-server.ts';

@@ -12,7 +12,7 @@ import { Checkpointer } from '../../../../cluster/node/maintenance/checkpointer.
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
 import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { TrackerDatabase } from '../../../../cluster/persistence/store.ts';
+import { TrackerDatabase } from '../../../../cluster/persistence/tracker-database.ts';
 
 const OWN = '1'.repeat(32);
 const NOBODY = { fingerprint: null, session: null };

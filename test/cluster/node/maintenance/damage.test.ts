@@ -4,7 +4,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, TrackerDatabase } from '../../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../../cluster/persistence/tracker-database.ts';
 import { encodeManifest } from '../../../../codec/content/manifest.ts';
 import { encodeCbor } from '../../../../codec/wire/cbor.ts';
 import { safety } from '../../../harness/safety.ts';

@@ -11,7 +11,7 @@ import { sha256 } from '../../../../cluster/node/base/digest.ts';
 import { RaftEngine } from '../../../../cluster/node/replication/raft-engine.ts';
 import { Channels } from '../../../../cluster/node/transport/channels.ts';
 import { openState } from '../../../../cluster/persistence/load-state.ts';
-import { TrackerDatabase } from '../../../../cluster/persistence/store.ts';
+import { TrackerDatabase } from '../../../../cluster/persistence/tracker-database.ts';
 import type { Message } from '../../../../cluster/raft/messages.ts';
 import { until } from '../../../harness/until.ts';
 

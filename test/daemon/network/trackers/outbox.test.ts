@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { encodeManifest, ROW_SIZE } from '../../../../codec/content/manifest.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../../../codec/limits.ts';
-import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { announceShares } from '../../../../daemon/transfers/shares/announcer.ts';
 import { listShares } from '../../../../daemon/transfers/shares/listing.ts';
 import { failsWith } from '../../../harness/fails-with.ts';

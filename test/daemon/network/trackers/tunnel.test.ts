@@ -37,7 +37,7 @@ import { openTunnel } from '../../../../daemon/network/trackers/open-tunnel.ts';
 import { StoredProxy } from '../../../../daemon/network/trackers/proxy.ts';
 import { tunnelRoutesOf } from '../../../../daemon/network/trackers/routes.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
-import { SettingsTable } from '../../../../daemon/storage/database/settings-store.ts';
+import { SettingsTable } from '../../../../daemon/storage/database/settings-table.ts';
 import { LocalCluster } from '../../../cluster/in-process.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isMtError } from '../../../../codec/errors.ts';
-import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 
 const test = suite("the daemon's database of a later release");
 

@@ -20,7 +20,7 @@ import * as assert from 'uvu/assert';
 import { mayBeRemote } from '../../../../codec/system/files/disks.ts';
 import { bootId } from '../../../../codec/system/process/boot.ts';
 import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
-import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { encodeResumeMap } from '../../../../daemon/storage/disk/resume.ts';
 import { testOrSkip } from '../../../harness/skip.ts';
 import { until } from '../../../harness/until.ts';

@@ -17,7 +17,7 @@ import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { syncWholeDisk } from '../../../../codec/system/files/durable.ts';
-import { openDaemonDatabase, syncDatabase, withoutFsync } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase, syncDatabase, withoutFsync } from '../../../../daemon/storage/database/database.ts';
 import { PieceFile, SYNC_INTERVAL_MS } from '../../../../daemon/storage/disk/piece-file.ts';
 import { openUpload } from '../../../../daemon/transfers/shares/upload-source.ts';
 import { testOrSkip } from '../../../harness/skip.ts';

@@ -16,7 +16,7 @@ import {
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openDaemonDatabase } from '../../../../daemon/storage/database/store.ts';
+import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
 import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 

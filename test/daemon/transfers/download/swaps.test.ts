@@ -30,7 +30,7 @@ import { DirectoryHandle } from '../../../../daemon/base/system/directory-handle
 import { RealDisk } from '../../../../daemon/folder/disk/real-disk.ts';
 import { requireDirectory, requireWritableDirectory } from '../../../../daemon/folder/disk/root.ts';
 import { Watcher } from '../../../../daemon/folder/disk/watcher.ts';
-import type { DownloadRecord } from '../../../../daemon/storage/database/download-store.ts';
+import type { DownloadRecord } from '../../../../daemon/storage/database/download-table.ts';
 import { FileHasher } from '../../../../daemon/storage/disk/hash.ts';
 import { HashPool } from '../../../../daemon/storage/disk/hash-pool.ts';
 import { BasisChanged } from '../../../../daemon/storage/disk/referenced-content.ts';

@@ -17,7 +17,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
 import { Reader } from '../../../../daemon/transfers/reader/reader.ts';
-import { SeederConnection } from '../../../../daemon/transfers/reader/seeder-link.ts';
+import { SeederConnection } from '../../../../daemon/transfers/reader/seeder-connection.ts';
 import { SliceCache } from '../../../../daemon/transfers/reader/slice-cache.ts';
 import { fc } from '../../../harness/fast-check.ts';
 import { mountRefusal, withMount } from '../../../harness/mount.ts';

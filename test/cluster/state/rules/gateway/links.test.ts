@@ -14,7 +14,7 @@ import {
 } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';
-import { finishLinkChecks } from '../../../../../daemon/control/links/link-survey.ts';
+import { finishLinkChecks } from '../../../../../daemon/control/links/link-inspection.ts';
 import type { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { safety } from '../../../../harness/safety.ts';
 import { hashOf, TestFolder } from '../../folder.ts';

@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assumedRemote, type Base, NO_LOCAL } from '../../../../../daemon/folder/core/entries.ts';
 import { PENDING } from '../../../../../daemon/folder/core/states.ts';
-import { ArchiveTable } from '../../../../../daemon/folder/engine/database/archive-store.ts';
+import { ArchiveTable } from '../../../../../daemon/folder/engine/database/archive-table.ts';
 import { Contents } from '../../../../../daemon/folder/engine/database/contents.ts';
 import { FolderDb } from '../../../../../daemon/folder/engine/database/folder-db.ts';
 import { hasStoredStamp } from '../../../../../daemon/folder/engine/database/row-codec.ts';

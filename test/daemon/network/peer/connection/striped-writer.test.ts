@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BLOCK_SIZE } from '../../../../../codec/limits.ts';
-import type { SocketWriter } from '../../../../../daemon/network/peer/connection/link-writer.ts';
+import type { SocketWriter } from '../../../../../daemon/network/peer/connection/socket-writer.ts';
 import { StripedWriter } from '../../../../../daemon/network/peer/connection/striped-writer.ts';
 
 const test = suite('striped writer');

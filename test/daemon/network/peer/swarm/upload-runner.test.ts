@@ -10,7 +10,7 @@ import { BLOCK_FRAME_HEADER_SIZE } from '../../../../../codec/peer/peer-messages
 import { identityOf } from '../../../../../daemon/base/system/file-identity.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../../../../daemon/network/flow/buffer-pool.ts';
 import { Limiter } from '../../../../../daemon/network/flow/limiter.ts';
-import type { PeerConnection } from '../../../../../daemon/network/peer/connection/peer-link.ts';
+import type { PeerConnection } from '../../../../../daemon/network/peer/connection/peer-connection.ts';
 import { UploadRunner } from '../../../../../daemon/network/peer/swarm/upload-runner.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
 import { AdaptiveIo } from '../../../../../daemon/storage/disk/piece-io.ts';

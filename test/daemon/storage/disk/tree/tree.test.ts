@@ -26,7 +26,7 @@ import { encodeManifest, manifestHash } from '../../../../../codec/content/manif
 import { decodeTree, encodeTree, type TreeEntry } from '../../../../../codec/content/tree.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../../../daemon/base/system/directory-handle.ts';
-import type { DownloadRecord } from '../../../../../daemon/storage/database/download-store.ts';
+import type { DownloadRecord } from '../../../../../daemon/storage/database/download-table.ts';
 import { scanTree } from '../../../../../daemon/storage/disk/tree/scan.ts';
 import { compareShare, readTreeIndex } from '../../../../../daemon/storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../../../daemon/storage/disk/tree/tree-source.ts';

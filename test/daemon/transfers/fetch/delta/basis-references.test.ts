@@ -20,7 +20,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeManifest, manifestHash } from '../../../../../codec/content/manifest.ts';
 import { DirectoryHandle } from '../../../../../daemon/base/system/directory-handle.ts';
-import type { DownloadRecord } from '../../../../../daemon/storage/database/download-store.ts';
+import type { DownloadRecord } from '../../../../../daemon/storage/database/download-table.ts';
 import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
 import { BasisChanged } from '../../../../../daemon/storage/disk/referenced-content.ts';

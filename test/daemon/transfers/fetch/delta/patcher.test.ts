@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeSignatures } from '../../../../../codec/content/chunk-signatures.ts';
-import type { PieceRanges } from '../../../../../daemon/network/peer/connection/link-messages.ts';
+import type { PieceRanges } from '../../../../../daemon/network/peer/connection/peer-messages.ts';
 import { PieceDisk } from '../../../../../daemon/storage/disk/piece-disk.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../../../../daemon/storage/disk/slots.ts';
 import { Patcher } from '../../../../../daemon/transfers/fetch/delta/patcher.ts';

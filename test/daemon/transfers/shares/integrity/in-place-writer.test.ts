@@ -20,7 +20,7 @@ import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../../../daemon/base/system/directory-handle.ts';
 import { identityOf } from '../../../../../daemon/base/system/file-identity.ts';
-import type { ShareRecord } from '../../../../../daemon/storage/database/share-store.ts';
+import type { ShareRecord } from '../../../../../daemon/storage/database/share-table.ts';
 import { scanTree } from '../../../../../daemon/storage/disk/tree/scan.ts';
 import { compareShare, readTreeIndex, withIdentity } from '../../../../../daemon/storage/disk/tree/tree-index.ts';
 import { TreeSource } from '../../../../../daemon/storage/disk/tree/tree-source.ts';

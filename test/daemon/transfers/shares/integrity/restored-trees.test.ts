@@ -12,10 +12,10 @@ import { encodeManifest, manifestHash } from '../../../../../codec/content/manif
 import { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../../daemon/network/trackers/trust.ts';
-import { OutboxTable } from '../../../../../daemon/storage/database/outbox-store.ts';
-import { SettingsTable } from '../../../../../daemon/storage/database/settings-store.ts';
-import { ShareTable } from '../../../../../daemon/storage/database/share-store.ts';
-import { openDaemonDatabase } from '../../../../../daemon/storage/database/store.ts';
+import { OutboxTable } from '../../../../../daemon/storage/database/outbox-table.ts';
+import { SettingsTable } from '../../../../../daemon/storage/database/settings-table.ts';
+import { ShareTable } from '../../../../../daemon/storage/database/share-table.ts';
+import { openDaemonDatabase } from '../../../../../daemon/storage/database/database.ts';
 import { FileHasher } from '../../../../../daemon/storage/disk/hash.ts';
 import { HashPool } from '../../../../../daemon/storage/disk/hash-pool.ts';
 import { ShareMaintenance } from '../../../../../daemon/transfers/shares/integrity/share-maintenance.ts';

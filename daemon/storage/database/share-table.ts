@@ -2,7 +2,7 @@
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
-import { type Sqlite, withoutFsync } from './store.ts';
+import { type Sqlite, withoutFsync } from './database.ts';
 
 /** A file on this daemon's disk that it may serve, as the share registry knows it. */
 export interface ServableShare {

@@ -5,8 +5,8 @@ import { MtError } from '../../../../codec/errors.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { CopyClaim } from '../../../storage/local-content/holder.ts';
-import type { ExtensionMessage } from '../connection/link-messages.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { ExtensionMessage } from '../connection/peer-messages.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 
 /** Copies that are checked in one turn of the event loop. */
 const SLICE_COPIES = 100;

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { MtError } from '../../../../codec/errors.ts';
 import { addressesOf, type PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { FetchContext } from '../context.ts';
-import { BatchConnection, CHECK_MS, type ConnectionFailure } from './batch-link.ts';
+import { BatchConnection, CHECK_MS, type ConnectionFailure } from './batch-connection.ts';
 
 /** A peer of an older release is dialled again after this, in case it was upgraded. */
 const OLDER_MS = 60_000;

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { groupLabel, groupName } from '../state/names.ts';
-import { groups } from '../state/store.ts';
+import { groups } from '../state/page-state.ts';
 import { SearchField } from './pages.tsx';
 
 /** The most unticked groups that are shown. */

@@ -12,7 +12,7 @@ import * as v from 'valibot';
 import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
-import { stateDir } from '../../../codec/system/base/places.ts';
+import { stateDir } from '../../../codec/system/base/default-paths.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { waitForLock } from '../../../codec/system/files/process-lock.ts';

@@ -7,7 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DamageError } from '../../../cluster/persistence/database.ts';
 import { hashOfChunks } from '../../../cluster/persistence/raft-snapshot-table.ts';
-import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';

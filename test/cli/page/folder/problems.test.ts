@@ -1,7 +1,7 @@
 // What the page makes of the daemon's own messages.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { folderProblemsOf } from '../../../../cli/page/folder/troubles.ts';
+import { folderProblemsOf } from '../../../../cli/page/folder/problems.ts';
 import { because, problemFromError, withCause } from '../../../../codec/causes/causes.ts';
 import { unreachableHoldersReason } from '../../../../codec/causes/unreached.ts';
 import { MtError, noQuorum, type Reason } from '../../../../codec/errors.ts';

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sddlAllowsEveryone } from '../../../../codec/system/files/windows-rights.ts';
+import { sddlAllowsEveryone } from '../../../../codec/system/files/windows-acl.ts';
 
 const test = suite('rights on Windows');
 

@@ -3,7 +3,7 @@
 import type { Logger } from 'pino';
 import { MtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import type { SettingsTable } from '../../storage/database/settings-store.ts';
+import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { Bundles } from './bundles.ts';
 import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
 import type { ReadAccess, ReadOptions } from './ports.ts';

@@ -8,7 +8,7 @@ import type { PeerInfo } from '../../../../codec/tracker/reach.ts';
 import type { VersionRef } from '../../../network/flow/ports.ts';
 import { DownloadBudget } from '../../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../../network/peer/connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-link.ts';
+import type { ConnectionOwner, PeerConnection } from '../../../network/peer/connection/peer-connection.ts';
 import { dial } from '../../../network/peer/dial.ts';
 import type { FetchContext } from '../context.ts';
 import type { RecordParser } from './record-parser.ts';

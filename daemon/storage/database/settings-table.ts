@@ -9,7 +9,7 @@ import {
   portSchema,
   tokenSchema,
 } from '../../../codec/ids.ts';
-import type { Sqlite } from './store.ts';
+import type { Sqlite } from './database.ts';
 
 /** Bytes a second; 0: none. */
 const limitSchema = v.nullable(countSchema);

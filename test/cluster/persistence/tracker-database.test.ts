@@ -12,7 +12,7 @@ import { DamageError, isDamage } from '../../../cluster/persistence/database.ts'
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { pointerSnapshotAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/store.ts';
+import { DATABASE_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 import { encodeCommand } from '../../../cluster/state/log/commands.ts';
 import type { HistoryRow } from '../../../codec/cluster/tracker-channel.ts';

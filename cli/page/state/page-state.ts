@@ -4,7 +4,7 @@ import type { ControlApi, DownloadRow } from '../../../codec/control/control-api
 import type { PageSession } from '../../../codec/control/page-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import type { Computer } from '../../desktop/web/answers.ts';
+import type { Computer } from '../../desktop/web/responses.ts';
 import { pathOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
 import { request, RequestError, rpc, createPoller, takeKeyFromUrl } from '../api/server.ts';

@@ -5,7 +5,7 @@ import type { Manifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { DownloadBudget } from '../../network/peer/connection/download-budget.ts';
 import type { BlockHeader } from '../../network/peer/connection/frame-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-link.ts';
+import type { ConnectionOwner, PeerConnection } from '../../network/peer/connection/peer-connection.ts';
 import { DELTA_REQUESTS_MAX } from '../../network/peer/swarm/delta-server.ts';
 import type { SwarmResources } from '../../network/peer/swarm/resources.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';

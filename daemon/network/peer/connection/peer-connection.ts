@@ -16,9 +16,9 @@ import { PROTOCOL_VERSION_MIN } from '../../../../codec/versions.ts';
 import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './link-messages.ts';
-import type { SocketReader, PauseReason } from './link-reader.ts';
-import { SocketWriter } from './link-writer.ts';
+import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './peer-messages.ts';
+import type { SocketReader, PauseReason } from './socket-reader.ts';
+import { SocketWriter } from './socket-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
 
 /** A keepalive is sent after this much idle time, to distinguish a dead host from an idle peer. */

@@ -9,12 +9,12 @@ import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { TicketBearers } from '../auth/ticket-bearers.ts';
 import type { TicketCheck } from '../auth/ticket-check.ts';
-import type { ExtensionMessage } from '../connection/link-messages.ts';
-import type { ConnectionOwner, PeerConnection } from '../connection/peer-link.ts';
+import type { ExtensionMessage } from '../connection/peer-messages.ts';
+import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { BatchReader } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
-import type { ProofResponder } from './confirmer.ts';
+import type { ProofResponder } from './proof-responder.ts';
 
 export interface GroupConnectionsDeps {
   readonly copies: LocalCopies;

@@ -4,12 +4,12 @@ import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { request, rpc } from '../api/server.ts';
 import { useLinks } from '../files/links.tsx';
-import { refreshGroups, navigate } from '../state/store.ts';
+import { refreshGroups, navigate } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { type FolderProps, MissingFolderButtons } from './locate.tsx';
 import { directoryHref } from '../files/files.tsx';
-import type { FolderProblem } from './troubles.ts';
+import type { FolderProblem } from './problems.ts';
 
 const SHOWN_AT_FIRST = 3;
 const SHOWN_STEP = 50;

@@ -13,7 +13,7 @@ import { hexOf } from '../../../base/system/hex.ts';
 import { sameBytes } from '../../../base/system/same-bytes.ts';
 import { every, type Ticker } from '../../../base/system/ticks.ts';
 import { Bitfield } from '../../../pieces/bitfield.ts';
-import type { ServableShare } from '../../../storage/database/share-store.ts';
+import type { ServableShare } from '../../../storage/database/share-table.ts';
 import { pieceIoFor } from '../../../storage/disk/piece-io.ts';
 import { compareShare } from '../../../storage/disk/tree/tree-index.ts';
 import type { HashedFile } from '../../../storage/local-content/holder.ts';
@@ -21,12 +21,12 @@ import type { PeerPorts } from '../../flow/ports.ts';
 import { revocationApplies, type Revocation } from '../auth/revocations.ts';
 import { TicketBearers } from '../auth/ticket-bearers.ts';
 import { TicketCheck } from '../auth/ticket-check.ts';
-import type { PeerConnection } from '../connection/peer-link.ts';
+import type { PeerConnection } from '../connection/peer-connection.ts';
 import type { AdmittedPeer, AdmissionGate } from '../listener.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { Swarm } from '../swarm/swarm.ts';
-import { ProofResponder } from './confirmer.ts';
-import { GroupConnections } from './group-links.ts';
+import { ProofResponder } from './proof-responder.ts';
+import { GroupConnections } from './group-connections.ts';
 
 const WATCH_MS = 1_000;
 /** An unused share is closed after this many consecutive checks. */

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { renameWithRetry } from '../../../../codec/system/files/rename-patiently.ts';
+import { renameWithRetry } from '../../../../codec/system/files/rename-with-retry.ts';
 
 const test = suite('renaming a program');
 

@@ -15,7 +15,7 @@ import {
 import { encodeCbor } from '../../../../../codec/wire/cbor.ts';
 import { FrameParser } from '../../../../../codec/wire/frames.ts';
 import { peerTlsOptions } from '../../../../../daemon/network/peer/auth/tls.ts';
-import { type ConnectionOwner, PeerConnection } from '../../../../../daemon/network/peer/connection/peer-link.ts';
+import { type ConnectionOwner, PeerConnection } from '../../../../../daemon/network/peer/connection/peer-connection.ts';
 import { until } from '../../../../harness/until.ts';
 
 const test = suite('link');

@@ -8,7 +8,7 @@ import { isMtError, type MtError } from '../../../../codec/errors.ts';
 import { isNewerVersion } from '../../../../codec/http/packages.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { FrameReader, readByCopying } from './frame-reader.ts';
-import type { PeerConnection } from './peer-link.ts';
+import type { PeerConnection } from './peer-connection.ts';
 
 /**
  * Received bytes are reported at the end of a block, or after this long on a slow path. The callback for each TLS

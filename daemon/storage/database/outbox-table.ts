@@ -1,6 +1,6 @@
 // The table `outbox`: commands that must reach the trackers even if this daemon is killed first.
 import type { Statement } from 'better-sqlite3';
-import type { Sqlite } from './store.ts';
+import type { Sqlite } from './database.ts';
 
 export type OutboxMethod = 'share_file' | 'record_share' | 'stop_share' | 'drop_copy' | 'logout';
 

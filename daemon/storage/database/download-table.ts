@@ -3,7 +3,7 @@
 // main thread for hundreds of milliseconds on a busy disk.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
-import { type Sqlite, syncDatabase, withoutFsync } from './store.ts';
+import { type Sqlite, syncDatabase, withoutFsync } from './database.ts';
 
 /**
  *   downloading ◀──▶ paused          finishing: all pieces are verified, and the rename is pending
