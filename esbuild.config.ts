@@ -1,7 +1,7 @@
-// Bundles each program into dist/<folder>/: one file a program, plus one for each worker thread it starts.
-// `node esbuild.config.ts cli` builds that program alone.
-// Each file is replaced at once, never missing or half there: the first `npx mt` of a new npm cache builds again (it runs
-// `prepare`), while the programs in the other terminals are starting.
+// Bundles each program into dist/<folder>/: one file a program, plus one for each worker thread it starts. `node
+// esbuild.config.ts cli` builds that program alone.
+// Each file is replaced at once, never missing or half there: the first `npx mt` of a new npm cache builds again (it
+// runs `prepare`), while the programs in the other terminals are starting.
 import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { dictionary } from '@zxcvbn-ts/language-common';
@@ -10,8 +10,9 @@ import { commitOf } from './cli/packaging/commit.ts';
 import { COMMON_PASSWORDS_FILE, commonPasswordsText } from './codec/text/new-password.ts';
 
 /**
- * The daemons take small packages along, the parts that are used of them: one file starts in half the CPU of some hundred, and valibot alone
- * would be 400 KB of text on the heap. Comments stay here: they double the text as soon as one of them has a letter beyond Latin-1.
+ * The daemons take small packages along, the parts that are used of them: one file starts in half the CPU of some
+ * hundred, and valibot alone would be 400 KB of text on the heap. Comments stay here: they double the text as soon as
+ * one of them has a letter beyond Latin-1.
  */
 const DAEMON: BuildOptions = {
   // Only this module system can start from a code cache that has more than its top level (codec/bin/run-cached.cjs).
@@ -26,8 +27,8 @@ const DAEMON: BuildOptions = {
 };
 
 /**
- * `mt` starts for every command, so that starting is what it costs: one file with everything in it, in the module system
- * that starts faster, each module run only when it is needed. Together they halve the start (npm run bench:cli).
+ * `mt` starts for every command, so that starting is what it costs: one file with everything in it, in the module
+ * system that starts faster, each module run only when it is needed. Together they halve the start (npm run bench:cli).
  */
 const COMMAND_LINE: BuildOptions = {
   format: 'cjs',
@@ -53,8 +54,8 @@ const COMMAND_LINE: BuildOptions = {
 };
 
 /**
- * oclif's modules require each other, and packages for plugins that we do not have, at their top. Here each
- * `const x = require("y")` moves to where x is used, as Metro's inline requires do: what a run does not use is never run.
+ * oclif's modules require each other, and packages for plugins that we do not have, at their top. Here each `const x =
+ * require("y")` moves to where x is used, as Metro's inline requires do: what a run does not use is never run.
  */
 function inlineRequires(build: PluginBuild): void {
   build.onLoad({ filter: /\/@oclif\/core\/lib\/.*\.js$/ }, ({ path }) => {
@@ -73,7 +74,10 @@ function inlineRequires(build: PluginBuild): void {
   });
 }
 
-/** string-width compiles large patterns as soon as it runs, a fifth of the CPU of a short command. Only text beyond ASCII needs them. */
+/**
+ * string-width compiles large patterns as soon as it runs, a fifth of the CPU of a short command. Only text beyond
+ * ASCII needs them.
+ */
 function widthsWhenNeeded(build: PluginBuild): void {
   build.onLoad({ filter: /\/cli\/render\/text\.ts$/ }, ({ path }) => {
     const contents = readFileSync(path, 'utf8').replace(
@@ -84,7 +88,10 @@ function widthsWhenNeeded(build: PluginBuild): void {
   });
 }
 
-/** These modules of Node load some 40 more, and most commands call none of them. Our named imports of them become getters. */
+/**
+ * These modules of Node load some 40 more, and most commands call none of them. Our named imports of them become
+ * getters.
+ */
 function builtinsWhenNeeded(build: PluginBuild): void {
   const namespace = 'lazy';
   build.onResolve({ filter: /^node:(child_process|crypto|fs\/promises)$/ }, ({ path, importer }) =>
@@ -96,7 +103,10 @@ function builtinsWhenNeeded(build: PluginBuild): void {
   }));
 }
 
-/** esbuild escapes all text but regular expressions. One character beyond ASCII makes Node decode the whole bundle, into twice the memory. */
+/**
+ * esbuild escapes all text but regular expressions. One character beyond ASCII makes Node decode the whole bundle, into
+ * twice the memory.
+ */
 function asciiOnly(build: PluginBuild): void {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   build.onEnd(({ outputFiles = [] }) => {
@@ -162,7 +172,8 @@ async function buildPage(page: string, outdir: string): Promise<void> {
     write: false,
   } satisfies BuildOptions;
   const pdfjs = pdfjsFiles();
-  // What `import()` names is fetched when it is needed. A build of several scripts would cut their shared code into many small files.
+  // What `import()` names is fetched when it is needed. A build of several scripts would cut their shared code into
+  // many small files.
   const split = (...entries: [source: string, name: string][]) =>
     build({
       ...options,
@@ -187,7 +198,8 @@ async function buildPage(page: string, outdir: string): Promise<void> {
     '# From zxcvbn-ts (MIT), after the ten million passwords that Mark Burnett released to the public domain.';
   files.set(COMMON_PASSWORDS_FILE, Buffer.from(commonPasswordsText(credit, dictionary['passwords-common'])));
   for (const [name, path] of pdfjs.paths) files.set(join(pdfjs.directory, name), readFileSync(path));
-  // The frame for office files may request nothing, so it is one file. In a script, `<!--` would change how HTML is parsed.
+  // The frame for office files may request nothing, so it is one file. In a script, `<!--` would change how HTML is
+  // parsed.
   const textOf = (end: string) => frame.outputFiles.find(({ path }) => path.endsWith(end))!.text;
   const head = '<!doctype html><html lang="en"><meta charset="utf-8"><title>Preview</title>';
   const script = textOf('.js').replaceAll('<!--', '\\x3c!--');
@@ -195,7 +207,10 @@ async function buildPage(page: string, outdir: string): Promise<void> {
   replaceFiles(outdir, files);
 }
 
-/** pdf.js is copied as it was built. Left out: its engine for a PDF's scripts, and its Liberation fonts, which are under the GPL. */
+/**
+ * pdf.js is copied as it was built. Left out: its engine for a PDF's scripts, and its Liberation fonts, which are under
+ * the GPL.
+ */
 function pdfjsFiles(): { directory: string; paths: Map<string, string> } {
   const from = join(root, 'node_modules', 'pdfjs-dist');
   const { version } = JSON.parse(readFileSync(join(from, 'package.json'), 'utf8'));

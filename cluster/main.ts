@@ -24,9 +24,9 @@ import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './pro
 import { lockDataDir } from './process/data-dir.ts';
 import { limitHeapGrowth } from './process/heap.ts';
 import { readLastStart, recordStart } from './process/last-start.ts';
-import { wildcardAddress, foundOwnCluster, noteLocalAddress, nextStepsText } from './process/own-cluster.ts';
+import { foundOwnCluster, nextStepsText, noteLocalAddress, wildcardAddress } from './process/own-cluster.ts';
 import { beginRegistration, reportRegistrationChanges } from './process/registration.ts';
-import { supervisedConfig, StateReporter } from './process/supervised.ts';
+import { StateReporter, supervisedConfig } from './process/supervised.ts';
 import { extendTrackerInfo, readTrackerInfo } from './process/tracker-info-file.ts';
 import { startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/log/commands.ts';

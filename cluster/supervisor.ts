@@ -10,7 +10,7 @@ import { currentMembers } from './node/replication/roster.ts';
 import { beyondRepair, type StateLoss } from './node/standby.ts';
 import { type LogLoss, Tracker, type TrackerConfig } from './node/tracker.ts';
 import { ApplyError, applyErrorOf } from './persistence/apply-entry.ts';
-import { salvage, quarantineState } from './persistence/damaged-files.ts';
+import { quarantineState, salvage } from './persistence/damaged-files.ts';
 import { isDamage } from './persistence/database.ts';
 import { NoStateError } from './persistence/load-state.ts';
 import { StateDamageError } from './state/storage/database.ts';
@@ -114,7 +114,10 @@ export class Supervisor {
     const { dataDir, log } = this.#config;
     const reproduced = applyErrorOf(error) ?? damagedAgain(error);
     if (++this.#stateRepairCount > STATE_REPAIRS_MAX) throw reproduced;
-    log.error({ why: error.message, aside: quarantineState(dataDir) }, 'the damaged state was set aside; the log stays');
+    log.error(
+      { why: error.message, aside: quarantineState(dataDir) },
+      'the damaged state was set aside; the log stays',
+    );
     return this.#stateRepairCount === 1 ? { cause: 'damage', error } : { cause: 'bug', error: reproduced };
   }
 

@@ -6,7 +6,9 @@ export const VERSION: string = packageJson.version;
 
 const COLUMNS = 80;
 
-/** Breaks `text` into lines at spaces, but not inside [brackets]. All lines but the first begin with `indent` spaces. */
+/**
+ * Breaks `text` into lines at spaces, but not inside [brackets]. All lines but the first begin with `indent` spaces.
+ */
 function fill(start: string, text: string, indent: number): string {
   const [first, ...words] = text.match(/\[[^\]]*\]|\S+/g)!;
   const lines = [start + first];

@@ -1,5 +1,5 @@
-// How the entries of a group are searched, sorted and paged. The trackers and the daemon share it, because the daemon merges their pages
-// with its own entries. It uses no locale, so both sides agree on the order.
+// How the entries of a group are searched, sorted and paged. The trackers and the daemon share it, because the daemon
+// merges their pages with its own entries. It uses no locale, so both sides agree on the order.
 import * as v from 'valibot';
 import { isBelow, parentOf } from './group-path.ts';
 import { TREE_PATH_BYTES_MAX } from './limits.ts';
@@ -96,7 +96,10 @@ interface Ranked<T> {
   readonly item: T;
 }
 
-/** Selects one page from entries that arrive in any order, without sorting or holding all of them. Directories come first. */
+/**
+ * Selects one page from entries that arrive in any order, without sorting or holding all of them. Directories come
+ * first.
+ */
 export class PageSelector<T> {
   readonly #sign: 1 | -1;
   readonly #after: Ranked<null> | null;

@@ -1,5 +1,6 @@
-// The one table of errors: each has a stable code and an exit number, and travels over the wire in both directions. Every program throws
-// MtError for a mistake of a user or a peer. A broken invariant of our own is an AssertionError and ends the process.
+// The one table of errors: each has a stable code and an exit number, and travels over the wire in both directions.
+// Every program throws MtError for a mistake of a user or a peer. A broken invariant of our own is an AssertionError
+// and ends the process.
 import * as v from 'valibot';
 import { PROTOCOL_SINCE } from './versions.ts';
 
@@ -83,7 +84,10 @@ const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
   ).split(' '),
 );
 
-/** Why something has failed: a sentence for a terminal, and a cause with its arguments for programs (codec/causes/causes.ts). */
+/**
+ * Why something has failed: a sentence for a terminal, and a cause with its arguments for programs
+ * (codec/causes/causes.ts).
+ */
 export interface Reason {
   readonly message: string;
   readonly cause?: string | undefined;
@@ -108,7 +112,9 @@ export interface ErrorWire extends Reason {
   command?: string | undefined;
 }
 
-/** An expected error: what happened to what (`message`), what to do next (`suggestion`), a stable `code` for programs. */
+/**
+ * An expected error: what happened to what (`message`), what to do next (`suggestion`), a stable `code` for programs.
+ */
 export class MtError extends Error {
   /** A newer program may send a code that this one does not know. The message then explains it. */
   readonly code: ErrorCode;

@@ -1,4 +1,5 @@
-// Paths in a group's tree: what is valid, and how a path maps to the flat `file_name` of tickets, listings and older programs.
+// Paths in a group's tree: what is valid, and how a path maps to the flat `file_name` of tickets, listings and older
+// programs.
 import * as v from 'valibot';
 import { isValidFileName } from './ids.ts';
 import { TREE_DEPTH_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';

@@ -1,4 +1,5 @@
-// Schemas for names and identifiers that people type or programs pass on. A value that passes is safe to show, to store and to compare.
+// Schemas for names and identifiers that people type or programs pass on. A value that passes is safe to show, to store
+// and to compare.
 import * as v from 'valibot';
 import { MtError } from './errors.ts';
 import {
@@ -21,7 +22,9 @@ const encoder = new TextEncoder();
 /** `user_id` and `group_id`: 1–64 of letters, digits, `.`, `_`, `-`, starting with a letter or digit. */
 export const idSchema: v.GenericSchema<Id> = v.pipe(v.string(), v.maxLength(ID_LENGTH_MAX), v.regex(ID_PATTERN));
 
-/** A user's or a group's id. The tag exists only for the compiler, which accepts a plain string, but no `DisplayName`. */
+/**
+ * A user's or a group's id. The tag exists only for the compiler, which accepts a plain string, but no `DisplayName`.
+ */
 export type Id = string & { readonly textKind?: 'id' };
 
 export function isValidFileName(name: string): boolean {
@@ -58,7 +61,10 @@ function isValidFlatName(name: string): boolean {
   return encoder.encode(names.join('/')).length <= TREE_PATH_BYTES_MAX;
 }
 
-/** A file's name in a group: UTF-8 in NFC without slashes or control characters; 1–255 bytes unless it stands for a path. */
+/**
+ * A file's name in a group: UTF-8 in NFC without slashes or control characters; 1–255 bytes unless it stands for a
+ * path.
+ */
 export const fileNameSchema = v.pipe(
   v.string(),
   v.maxLength(TREE_PATH_BYTES_MAX),

@@ -72,8 +72,8 @@ export const RULES_SINCE = {
 } as const;
 
 /**
- * The protocol versions that this program speaks, which each hello carries. Version 1 refuses whatever it does not know;
- * later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
+ * The protocol versions that this program speaks, which each hello carries. Version 1 refuses whatever it does not
+ * know; later ones ignore unknown error codes, fields and values (codec/wire/lenient.ts).
  */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 8;

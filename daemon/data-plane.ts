@@ -14,21 +14,21 @@ import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from '
 import type {
   DataPlane,
   DataPlanePorts,
-  DownloadResult,
   DownloadCallOptions,
   DownloadRequest,
+  DownloadResult,
   FetchRequest,
   TransferLimits,
 } from './network/flow/ports.ts';
 import { peerTlsOptions } from './network/peer/auth/tls.ts';
-import { type PersistedPort, ListenPort } from './network/peer/listen-port.ts';
+import { ListenPort, type PersistedPort } from './network/peer/listen-port.ts';
 import { PeerListener } from './network/peer/listener.ts';
 import { ReversalRequester } from './network/peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './network/peer/nat/reversal-responder.ts';
 import { PeerServer } from './network/peer/serve/peer-server.ts';
 import { closeResources, makeResources } from './network/peer/swarm/resources.ts';
-import { DownloadTable } from './storage/database/download-table.ts';
 import type { Sqlite } from './storage/database/database.ts';
+import { DownloadTable } from './storage/database/download-table.ts';
 import type { PieceFile } from './storage/disk/piece-file.ts';
 import type { CopyClaim } from './storage/local-content/holder.ts';
 import type { DownloadContext } from './transfers/download/context.ts';

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { backoffMs } from '../codec/backoff.ts';
 import { toMtError } from '../codec/errors.ts';
+import { reportToSupervisor, requestFromSupervisor } from '../codec/service/supervised.ts';
 import { nextTick } from './base/system/ticks.ts';
 import { joinAsStore } from './control/accounts/invitations.ts';
 import type { ControlContext } from './control/base/context.ts';
-import { requestFromSupervisor, reportToSupervisor } from '../codec/service/supervised.ts';
 
 const RETRY = { minMs: 1_000, maxMs: 30_000 };
 const CHECK_MS = 2_000;
@@ -16,7 +16,8 @@ const LOGGED_OUT = 'It was logged out, and is logging in again.';
 /** Keeps the store logged in and reports its problems to the supervisor, until the process exits. */
 export async function serveAsStore(context: ControlContext, directory: string, log: Logger): Promise<never> {
   const { session, top } = context;
-  const logIn = async (): Promise<unknown> => joinAsStore(context, (await requestFromSupervisor('store_code')).code, {});
+  const logIn = async (): Promise<unknown> =>
+    joinAsStore(context, (await requestFromSupervisor('store_code')).code, {});
   const { signal } = new AbortController();
   // A login at each start revokes what an earlier cluster key has admitted. The old session serves if that fails, as on
   // a full disk.

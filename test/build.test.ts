@@ -1,4 +1,5 @@
-// Building while programs start (the first `npx mt` of a new npm cache builds again) never leaves a file missing or half there.
+// Building while programs start (the first `npx mt` of a new npm cache builds again) never leaves a file missing or
+// half there.
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

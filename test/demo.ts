@@ -1,6 +1,8 @@
-// `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left behind.
+// `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left
+// behind.
 //
-//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, a synced folder and a link
+//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, a synced
+//   folder and a link
 //   npm run demo -- --keep    the same, then leaves it running and says how to play with it (Ctrl-C ends it)
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -181,7 +183,10 @@ async function fetchLink(alice: Daemon): Promise<void> {
   console.log(pc.green(pc.bold('\n  The link has the same file.')));
 }
 
-/** Carol's download on screen; when some of it is there, the leader is killed. Watched without `mt`, which might start too late for it. */
+/**
+ * Carol's download on screen; when some of it is there, the leader is killed. Watched without `mt`, which might start
+ * too late for it.
+ */
 async function fetchWhileLeaderDies(carol: Daemon): Promise<void> {
   const meter = await Meter.of(carol);
   const download = mt(carol, 'download_file', 'lab', NAME, carol.path('copy'));
@@ -200,7 +205,10 @@ async function fetchWhileLeaderDies(carol: Daemon): Promise<void> {
   console.log(pc.dim(`  tracker ${leader} leads now`));
 }
 
-/** Shows and runs one command of a person, its output on this very screen. Where `mt` would ask for a password, it gets one from stdin. */
+/**
+ * Shows and runs one command of a person, its output on this very screen. Where `mt` would ask for a password, it gets
+ * one from stdin.
+ */
 function mt(person: Daemon, ...args: string[]): Promise<void> {
   command(person.name, 'mt', ...args.map(shown));
   const asks = /^(create_user|login)$/.test(args[0]!);

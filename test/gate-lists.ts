@@ -2,7 +2,10 @@
 
 const files = (...names: string[]): ReadonlySet<string> => new Set(names.map((name) => `${name}.test.ts`));
 
-/** End-to-end tests that run every day: one path through a folder, the gateway and a new cluster. All others are long or release tests. */
+/**
+ * End-to-end tests that run every day: one path through a folder, the gateway and a new cluster. All others are long or
+ * release tests.
+ */
 const DAILY = files('e2e/folders/folder-sync', 'e2e/gateway/gateway-flow', 'e2e/cluster/own-cluster');
 /** Files that take about three CPU seconds or more. */
 const LONG = files(
@@ -105,8 +108,9 @@ const LONG = files(
   'soak/cluster/plant',
 );
 /**
- * CI has no time for these, so they run before a release and after a change to their subject: other ways to install, Windows, routers,
- * scale and the tuning of transfers. A test that guards against a loss or a leak does not belong here.
+ * CI has no time for these, so they run before a release and after a change to their subject: other ways to install,
+ * Windows, routers, scale and the tuning of transfers. A test that guards against a loss or a leak does not belong
+ * here.
  */
 const RELEASE = files(
   'e2e/programs/desktop-journey',
@@ -193,7 +197,10 @@ export const LONGEST = files(
   'cluster/persistence/conversion',
   'sim/folder/seeds',
 );
-/** The files outside e2e/ and containers/ that start real programs. Soaks are not listed: they look for rare faults, so they never run again. */
+/**
+ * The files outside e2e/ and containers/ that start real programs. Soaks are not listed: they look for rare faults, so
+ * they never run again.
+ */
 const PROGRAMS = files(
   'cli/commands/commands',
   'cli/commands/sync',

@@ -22,7 +22,10 @@ import { ALONE, isContainers, isPortable, LISTED, LONGEST, runsPrograms, tierOf 
 const UNIT_LIMIT_MS = 400_000;
 /** For long files, and those of real programs. */
 const LONG_LIMIT_MS = 900_000;
-/** More failed files than this are no accident, so none of them runs again. `.ci/run` has the same limit for all its stages together. */
+/**
+ * More failed files than this are no accident, so none of them runs again. `.ci/run` has the same limit for all its
+ * stages together.
+ */
 const FLAKY_FILES_MAX = 2;
 /** A floor below this share of the tests would not notice that a whole directory is left out. */
 const FLOOR_SHARE_MIN = 0.9;
@@ -171,7 +174,9 @@ async function runFirst(file: string): Promise<FileResult | null> {
   return result;
 }
 
-/** Real programs depend on the machine's load, so their files get a second run. Unit tests, simulators and soaks do not. */
+/**
+ * Real programs depend on the machine's load, so their files get a second run. Unit tests, simulators and soaks do not.
+ */
 async function rerun(failures: readonly FileResult[]): Promise<FileResult[]> {
   const files = failures.filter(({ file, isUnsafe }) => runsPrograms(file) && !isUnsafe).map(({ file }) => file);
   if (files.length > FLAKY_FILES_MAX) {
@@ -219,7 +224,9 @@ function problemsOfRun(results: readonly FileResult[]): string[] {
   return problems;
 }
 
-/** Skips count, because each prints its reason, and their number depends on the machine. Container tests are in no tier. */
+/**
+ * Skips count, because each prints its reason, and their number depends on the machine. Container tests are in no tier.
+ */
 function floorProblems(results: readonly FileResult[]): string[] {
   const count = sum(results, ({ file, passed, skips }) => (isContainers(file) ? 0 : passed + skips.length));
   const floor: number = JSON.parse(readFileSync(join(root, 'floor.json'), 'utf8'))[tier] ?? 0;

@@ -19,7 +19,10 @@ export function importsIn(file: string, text: string): Import[] {
   }));
 }
 
-/** Whether each directory on a file's path is in its parent's row, and `.` in the row of its own directory, if that has one. */
+/**
+ * Whether each directory on a file's path is in its parent's row, and `.` in the row of its own directory, if that has
+ * one.
+ */
 export function hasLayer(layers: Layers, file: string): boolean {
   const names = file.split('/');
   return names.slice(1).every((name, i) => {
@@ -28,7 +31,9 @@ export function hasLayer(layers: Layers, file: string): boolean {
   });
 }
 
-/** Compares the two entries in the row where the paths diverge. Imports between the programs have a rule of their own. */
+/**
+ * Compares the two entries in the row where the paths diverge. Imports between the programs have a rule of their own.
+ */
 export function importsUpward(layers: Layers, file: string, target: string): boolean {
   const [from, to] = [file, target].map((path) => [...path.split('/').slice(0, -1), '.']) as [string[], string[]];
   const depth = from.findIndex((name, i) => name !== to[i]);

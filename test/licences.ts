@@ -1,5 +1,5 @@
-// npm run licences: the licence of every package that is installed, from its own package.json. Exit 1 when one is not among those
-// that an MIT project may stand on.
+// npm run licences: the licence of every package that is installed, from its own package.json. Exit 1 when one is not
+// among those that an MIT project may stand on.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shippedPackages } from '../cli/packaging/licences.ts';

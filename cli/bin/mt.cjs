@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The launcher of the command line, in old syntax. `mt peerd …` and `mt trackerd …` run the two daemons, `mt gateway …` the gateway,
-// and `mt supervisor …` the process behind `mt server start`.
+// The launcher of the command line, in old syntax. `mt peerd …` and `mt trackerd …` run the two daemons, `mt gateway …`
+// the gateway, and `mt supervisor …` the process behind `mt server start`.
 'use strict';
 
 var path = require('path');

@@ -1,4 +1,5 @@
-// One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the daemon restarts.
+// One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the
+// daemon restarts.
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';

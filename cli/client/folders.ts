@@ -66,14 +66,20 @@ export async function copiesOf(rpc: DaemonRpc, { group_id, status }: FolderRow):
  * list them.
  */
 export async function ignoredUploadsOf(rpc: DaemonRpc, group_id: string): Promise<IgnoredUpload[]> {
-  return (await rpc('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure))?.uploads ?? [];
+  return (
+    (await rpc('list_ignored_uploads', { group_id, timeout_ms: COUNT_MS_MAX }).catch(nullOnFailure))?.uploads ?? []
+  );
 }
 
 /**
  * Returns a warning if an unapplied .gitignore above the folder would cover a synced file; otherwise null.
  * @param path a directory that is about to be synced; null for the group's folders.
  */
-export async function outerGitignoreWarning(rpc: DaemonRpc, group_id: string, path: string | null): Promise<string | null> {
+export async function outerGitignoreWarning(
+  rpc: DaemonRpc,
+  group_id: string,
+  path: string | null,
+): Promise<string | null> {
   const params = { group_id, path, timeout_ms: COUNT_MS_MAX };
   const found = (await rpc('preview_outer_gitignore', params, { unbounded: true }).catch(nullOnFailure))?.found;
   if (!found) return null;

@@ -3,8 +3,8 @@
 import { constants, existsSync, fstatSync, lstatSync, type Stats } from 'node:fs';
 import { connect, type OnReadOpts, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
-import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { dataDirSocket, runtimeSocket } from '../../codec/system/base/default-paths.ts';
+import { openDescriptor } from '../../codec/system/base/descriptor.ts';
 import { ownUid } from '../../codec/system/base/users.ts';
 import { DIRECTORY_HANDLE_FLAGS, pathThroughFd } from '../../codec/system/files/open-files.ts';
 import { HAS_PIPES, type Pipe, readPipeFile } from '../../codec/system/network/pipes.ts';

@@ -6,7 +6,7 @@ import { DaemonClient } from '../client/daemon-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
-import { parseRange, clampRangeToFile } from '../read/range.ts';
+import { clampRangeToFile, parseRange } from '../read/range.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion } from '../render/units.ts';

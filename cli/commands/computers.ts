@@ -6,7 +6,12 @@ import { chooseComputer, computersTable } from '../common/computers.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { onlyCopiesLines } from '../common/only-copies.ts';
 import { retiredLinkLines } from '../common/suspended-links.ts';
-import { revokedAppPasswordLines, computerLabelOf, otherGroupsSentence, returnConditionText } from '../render/computers.ts';
+import {
+  computerLabelOf,
+  otherGroupsSentence,
+  returnConditionText,
+  revokedAppPasswordLines,
+} from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Computers extends BaseCommand {

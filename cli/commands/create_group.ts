@@ -56,6 +56,9 @@ function requireNewId(typed: string): string {
   throw new MtError(
     'INVALID_NAME',
     `"${name}" cannot be the id of a group`,
-    withCommand(`Create it as ${id}, and then give it that name: `, `mt display_name ${quoteForShell(name)} --group ${id}`),
+    withCommand(
+      `Create it as ${id}, and then give it that name: `,
+      `mt display_name ${quoteForShell(name)} --group ${id}`,
+    ),
   );
 }

@@ -1,8 +1,8 @@
 import { EXIT_OF, isMtError, type MtError } from '../../codec/errors.ts';
 import { withoutSyncedFiles } from '../client/folders.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { withSocketFallback } from '../client/own-socket.ts';
 import { socketPath } from '../client/socket-path.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { checkAuthenticator } from '../doctor/accounts.ts';
@@ -13,8 +13,8 @@ import { checkGateway } from '../doctor/gateway.ts';
 import { listPorts } from '../doctor/ports.ts';
 import { checkServer } from '../doctor/server.ts';
 import { checkTransfers } from '../doctor/transfers.ts';
-import { escapeForTerminal } from '../render/escape.ts';
 import { colorsFor } from '../render/colors.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { columnsOf } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
 import { plural } from '../render/units.ts';
@@ -116,7 +116,10 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     return [
       ...(user_id === null
         ? [] // the tracker knows only the addresses of logged-in daemons
-        : [...(await this.#checkReach()), ...checkAuthenticator(await this.rpc('second_factor_status', {}).catch(nullOnFailure))]),
+        : [
+            ...(await this.#checkReach()),
+            ...checkAuthenticator(await this.rpc('second_factor_status', {}).catch(nullOnFailure)),
+          ]),
       await attempt('clock', async () => checks.checkClocks(await this.rpc('check_clocks', {}))),
     ];
   }

@@ -13,7 +13,13 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { isDiskPath, pathBelow } from '../input/group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { anchoredRule, ruleRemovalWarning, matchesText, noMatchText, normalizeRuleSeparators } from '../render/ignore-rules.ts';
+import {
+  anchoredRule,
+  matchesText,
+  noMatchText,
+  normalizeRuleSeparators,
+  ruleRemovalWarning,
+} from '../render/ignore-rules.ts';
 import { table } from '../render/table.ts';
 
 export default class Ignore extends BaseCommand {

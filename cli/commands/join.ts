@@ -6,8 +6,8 @@ import {
   extractInvitation,
   INVITATION_TEXT_LENGTH_MAX,
   isServerCode,
-  loginCodeMismatchError,
   loginCodeExpiredError,
+  loginCodeMismatchError,
 } from '../../codec/auth/invitation.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, nullOn } from '../../codec/errors.ts';
@@ -15,7 +15,7 @@ import { idSchema, requireId, similarUserError } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import type { Result } from '../../codec/wire/rpc-types.ts';
 import { unlessTooOld } from '../client/folders.ts';
-import { type Cluster, ownCluster, shouldSwitchCluster, restartInCluster, startDaemonFor } from '../client/joining.ts';
+import { type Cluster, ownCluster, restartInCluster, shouldSwitchCluster, startDaemonFor } from '../client/joining.ts';
 import { offerAtLogin } from '../common/at-login.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { tryLogin } from '../common/generated-password.ts';

@@ -1,9 +1,9 @@
 import { requireId } from '../../codec/ids.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { explicitGroupArg } from '../input/arguments.ts';
 import { lastMemberSentence } from '../render/accounts.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
 
 export default class LeaveGroup extends LeavingCommand {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.

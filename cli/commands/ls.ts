@@ -60,7 +60,9 @@ Without a group it is short for mt list_groups. A group without a path shows its
     const { path } = await this.readPath(group_id, typed, { allowTop: true });
     const entries: SizeRow[] = [];
     const read = (cursor: ListCursor | null) =>
-      this.rpc('list_sizes', { group_id, path, cursor }).catch(withPathSuggestion(this.rpc.bind(this), group_id, [path]));
+      this.rpc('list_sizes', { group_id, path, cursor }).catch(
+        withPathSuggestion(this.rpc.bind(this), group_id, [path]),
+      );
     for await (const page of pagesOf(read)) for (const entry of page.entries) entries.push(entry);
     if (entries.length === 0) this.note(path === '' ? howToAddFiles(group_id) : 'It is empty.');
     this.printResult({ entries }, () => table(COLUMNS, entries.map(cellsOf)));

@@ -7,7 +7,7 @@ import { DaemonClient } from '../client/daemon-client.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import type { LoopbackServer } from '../read/loopback-server.ts';
-import { type MountPoint, MOUNT_SOURCE_NAME, prepareMountPoint } from '../read/mount-point.ts';
+import { MOUNT_SOURCE_NAME, type MountPoint, prepareMountPoint } from '../read/mount-point.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
 import { PinnedTree } from '../read/pinned-tree.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
@@ -96,7 +96,10 @@ Nothing is fetched until a program reads it, so the group may be larger than thi
       this.warning(`Nothing is mounted at ${escapeForTerminal(path)}. ${advice}`);
       return null;
     }
-    const url = server.add(openPaths && !isFixed ? new PinnedTree(tree, () => openPaths(path)) : tree, MOUNT_SOURCE_NAME);
+    const url = server.add(
+      openPaths && !isFixed ? new PinnedTree(tree, () => openPaths(path)) : tree,
+      MOUNT_SOURCE_NAME,
+    );
     return await client.mount({ url, path, source: MOUNT_SOURCE_NAME, label: groupId, isFixed, signal: this.signal });
   }
 

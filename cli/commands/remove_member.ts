@@ -1,11 +1,11 @@
 import { requireId } from '../../codec/ids.ts';
 import { countLines, invitationLines } from '../../codec/tracker/departure-text.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { LeavingCommand } from '../common/leaving-command.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 import { lastGroupSentence } from '../render/accounts.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
 
 export default class RemoveMember extends LeavingCommand {
   static override description =

@@ -92,7 +92,9 @@ It shows what it will do and asks first. It adds new versions and erases no hist
   }
 
   async #report(scope: Scope, result: RewindResult, dry_run: boolean): Promise<void> {
-    const suspended = dry_run ? null : await suspendedLinksAround(this.rpc.bind(this), scope.group_id, scope.path ?? '');
+    const suspended = dry_run
+      ? null
+      : await suspendedLinksAround(this.rpc.bind(this), scope.group_id, scope.path ?? '');
     const { examples, undo, ...counts } = result;
     const json = {
       group_id: scope.group_id,

@@ -7,7 +7,14 @@ import { BaseCommand } from '../common/base-command.ts';
 import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { folderFacts } from '../render/folders.ts';
 import { keyValueTable } from '../render/table.ts';
-import { formatDuration, formatRate, describeOnlyHere, describePortMapping, describePendingRequests, describePendingUpdates } from '../render/units.ts';
+import {
+  describeOnlyHere,
+  describePendingRequests,
+  describePendingUpdates,
+  describePortMapping,
+  formatDuration,
+  formatRate,
+} from '../render/units.ts';
 
 type DaemonStatus = Result<ControlApi, 'status'>;
 

@@ -1,13 +1,12 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { MtError, withCommand } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { onlyCopyListLines } from '../common/only-copies.ts';
 import { groupArg } from '../input/arguments.ts';
 import { storedSentence } from '../render/stored.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
-import { onlyCopyListLines } from '../common/only-copies.ts';
-import * as Args from '@oclif/core/args';
-import * as Flags from '@oclif/core/flags';
 
 export default class Store extends BaseCommand {
   static override description = `Says whether the server stores a team group.
@@ -51,7 +50,9 @@ A stored group's files and earlier versions are available while members' compute
     const lines = [
       storedSentence(group_id, stored, store_problem),
       ...(was_stored ? ["The server's earlier copy stays until its operator deletes it."] : []),
-      ...(copies.length > 0 ? ['Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names')] : []),
+      ...(copies.length > 0
+        ? ['Only that copy has these files:', ...onlyCopyListLines(copies, 'which --json names')]
+        : []),
       ...(unnamed ? [`  and ${unnamed} more`] : []),
     ];
     this.printResult({ group_id, ...changed, stored, ...(!changed && store_problem && { store_problem }) }, () =>

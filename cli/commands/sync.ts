@@ -1,6 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { type FolderRow, SELECTED_PATHS_MAX, type Selection, type WaitingEntry } from '../../codec/control/folder-api.ts';
+import {
+  type FolderRow,
+  SELECTED_PATHS_MAX,
+  type Selection,
+  type WaitingEntry,
+} from '../../codec/control/folder-api.ts';
 import type { DirectoryComparison, FirstSyncPreview } from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -24,8 +29,8 @@ import {
   firstFetchText,
   firstSyncWarnings,
   gitignoreOffer,
-  selectionOfferText,
   purgeWarnings,
+  selectionOfferText,
 } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { confirmWarnings, guardReport } from '../render/guard.ts';
@@ -241,7 +246,12 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     return (await this.rpc('preview_sync', { group_id, path }, { unbounded: true })).first;
   }
 
-  async #offerSelection(group_id: string, path: string, fetch: FirstFetchPreview, mayAsk: boolean): Promise<Selection | null> {
+  async #offerSelection(
+    group_id: string,
+    path: string,
+    fetch: FirstFetchPreview,
+    mayAsk: boolean,
+  ): Promise<Selection | null> {
     const { offer } = fetch;
     const problem = firstFetchText(group_id, fetch);
     const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. mt mount reads a group without syncing it.`;

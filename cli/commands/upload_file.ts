@@ -11,7 +11,7 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { explicitGroupArg, requirePathBeforeGroup } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { formatSize, shortHash, describeOtherCopies } from '../render/units.ts';
+import { describeOtherCopies, formatSize, shortHash } from '../render/units.ts';
 
 type Shared = Result<ControlApi, 'upload_file'>;
 

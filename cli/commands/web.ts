@@ -2,8 +2,8 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import { stateDir } from '../../codec/system/base/default-paths.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import { openBrowser } from '../../codec/system/desktop/desktop.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { enterDirectory } from '../../codec/system/process/working-directory.ts';
@@ -41,7 +41,11 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
     if (flags.desktop) return await this.#launch(flags.open);
-    const { isPageRunning: isOpen, readPermanentPage: readKept, withStartLock } = await import('../desktop/address/permanent-page.ts');
+    const {
+      isPageRunning: isOpen,
+      readPermanentPage: readKept,
+      withStartLock,
+    } = await import('../desktop/address/permanent-page.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const ended = new AbortController();
     const findOrStart = async (): Promise<PermanentPage | RunningPage> => {
@@ -67,7 +71,11 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
 
   /** Starts the daemon and the page in the background, for the menu entry or a double-click. */
   async #launch(inBrowser: boolean): Promise<void> {
-    const { launchUrlOf, readPermanentPage: readKept, startPageWithDaemon: startWithDaemon } = await import('../desktop/address/permanent-page.ts');
+    const {
+      launchUrlOf,
+      readPermanentPage: readKept,
+      startPageWithDaemon: startWithDaemon,
+    } = await import('../desktop/address/permanent-page.ts');
     const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
     // The daemon may be running already, or not be set up yet. The page shows which, and how to go on.
@@ -92,7 +100,11 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     flags: { port?: string | undefined; host?: string | undefined; always: boolean },
     onClose: () => void,
   ): Promise<RunningPage> {
-    const { savePermanentPage: keep, generatePageKey: newKey, readPermanentPage: readKept } = await import('../desktop/address/permanent-page.ts');
+    const {
+      savePermanentPage: keep,
+      generatePageKey: newKey,
+      readPermanentPage: readKept,
+    } = await import('../desktop/address/permanent-page.ts');
     const { startPage } = await import('../desktop/web/server.ts');
     const { DaemonClient } = await import('../client/daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);

@@ -1,9 +1,9 @@
-// Starts the daemon at login: the entry behind `mt daemon start --at-login`, and the question that offers it. The entry runs
-// `mt daemon start`, so the daemon and its page start exactly as they did last.
+// Starts the daemon at login: the entry behind `mt daemon start --at-login`, and the question that offers it. The entry
+// runs `mt daemon start`, so the daemon and its page start exactly as they did last.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMtError } from '../../codec/errors.ts';
-import { defaultPeerDir, dataDirSocket, runtimeSocket, stateDir } from '../../codec/system/base/default-paths.ts';
+import { dataDirSocket, defaultPeerDir, runtimeSocket, stateDir } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import {
   autostartName,

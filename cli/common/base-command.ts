@@ -116,7 +116,9 @@ export abstract class BaseCommand extends Command {
     return this.#globals && socketPath(this.#globals.socket, process.env);
   }
 
-  /** Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`. */
+  /**
+   * Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`.
+   */
   protected async parseLine<T extends MtCommandClass>(command: T): Promise<ParsedLine<T>> {
     if (Object.values(command.args)[0] === groupArg) await this.#supplyGroup(command);
     return (await this.#parse(command, command.args)) as never;

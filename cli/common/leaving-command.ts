@@ -1,12 +1,13 @@
 // The base class of remove_member, leave_group, unsync and unkeep, which list the files that only the leaving computers
 // have, and prompt first.
+
+import * as Flags from '@oclif/core/flags';
 import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
 import { unlessTooOld } from '../client/folders.ts';
 import { lastCopiesSentence } from '../render/computers.ts';
 import { plural } from '../render/numbers.ts';
 import { BaseCommand } from './base-command.ts';
 import { onlyCopyListLines } from './only-copies.ts';
-import * as Flags from '@oclif/core/flags';
 
 /** The most prompts. A member who keeps publishing has new last copies at each listing. */
 const QUESTIONS_MAX = 3;

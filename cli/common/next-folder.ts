@@ -9,7 +9,11 @@ import { escapeForTerminal } from '../render/escape.ts';
  * argument is null, as for --json.
  * @param there the flags that a further command needs.
  */
-export async function nextFolderLines(rpc: DaemonRpc | null, groupIds: readonly string[], there = ''): Promise<string[]> {
+export async function nextFolderLines(
+  rpc: DaemonRpc | null,
+  groupIds: readonly string[],
+  there = '',
+): Promise<string[]> {
   const top = await rpc?.('show_top_folder', { is_current: true }).catch(nullOn());
   const sync = (id: string): string => `mt sync ${id} <directory>${there}`;
   if (top?.state !== 'ok') {

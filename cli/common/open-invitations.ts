@@ -1,4 +1,5 @@
-// After a removal or a change of role: the codes that still let people into the group. Whoever has one can use it under another name.
+// After a removal or a change of role: the codes that still let people into the group. Whoever has one can use it under
+// another name.
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { plural } from '../render/numbers.ts';

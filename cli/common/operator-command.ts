@@ -1,4 +1,5 @@
-// The base of the actions of `mt operator`: listings in pages, the question before a change, and the second factor's code.
+// The base of the actions of `mt operator`: listings in pages, the question before a change, and the second factor's
+// code.
 import * as Flags from '@oclif/core/flags';
 import { isMtError } from '../../codec/errors.ts';
 import { pagesOf } from '../../codec/pages.ts';

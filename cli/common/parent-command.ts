@@ -1,5 +1,6 @@
 // A command that only groups actions, such as `mt server`. Each action is a command of its own, in the directory of the
-// parent's name: commands/server/start.ts. The runner chooses it (command-table.ts), so the parent runs only if the line has none.
+// parent's name: commands/server/start.ts. The runner chooses it (command-table.ts), so the parent runs only if the
+// line has none.
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { nearestAction } from '../input/did-you-mean.ts';

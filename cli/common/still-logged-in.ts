@@ -7,7 +7,9 @@ import { formatTime, plural } from '../render/units.ts';
  * Returns the user's other logged-in computers.
  * @param listing null if the daemon or the trackers could not list them.
  */
-export function otherLoggedInComputers(listing: { readonly computers: readonly ComputerRow[] } | null): ComputerRow[] | null {
+export function otherLoggedInComputers(
+  listing: { readonly computers: readonly ComputerRow[] } | null,
+): ComputerRow[] | null {
   return listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
 }
 

@@ -1,5 +1,5 @@
-// Finds the groups to which somebody has added the user since the last notification. What was announced is stored, so that an addition
-// is announced once, also if the computer was off.
+// Finds the groups to which somebody has added the user since the last notification. What was announced is stored, so
+// that an addition is announced once, also if the computer was off.
 import { readFileSync } from 'node:fs';
 import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';

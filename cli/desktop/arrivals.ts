@@ -1,5 +1,5 @@
-// Decides which notifications the top folder calls for: an arrival, a group that waits, and loose files. What was announced
-// is stored, so that each is announced once.
+// Decides which notifications the top folder calls for: an arrival, a group that waits, and loose files. What was
+// announced is stored, so that each is announced once.
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import * as v from 'valibot';

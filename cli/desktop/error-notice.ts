@@ -12,7 +12,8 @@ export async function showErrorNotice({ message, suggestion }: MtError): Promise
   if (SYSTEM === 'windows') return;
   const text = [asSentence(message), suggestion].filter(Boolean).join(' ');
   if (SYSTEM === 'macos' || findTool('notify-send')) return notify(text);
-  // Some desktops lack notify-send, and have GLib's client. The values are those of the Desktop Notifications Specification.
+  // Some desktops lack notify-send, and have GLib's client. The values are those of the Desktop Notifications
+  // Specification.
   const call = ['--dest', SERVICE, '--object-path', '/org/freedesktop/Notifications', '--method', `${SERVICE}.Notify`];
   const values = ['mini-torrent', 0, '', 'mini-torrent', text, [], {}, 0].map((value) => JSON.stringify(value));
   await runTool('gdbus', ['call', '--session', ...call, ...values]);

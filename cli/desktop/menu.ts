@@ -1,7 +1,7 @@
 // The icon's shape and menu for an observation. Pure.
 import { basename } from 'node:path';
 import type { FolderRow } from '../../codec/control/folder-api.ts';
-import type { IconView, MenuItem, IconShape } from './icon/messages.ts';
+import type { IconShape, IconView, MenuItem } from './icon/messages.ts';
 import { type DesktopState, foldersOf, type Observation, summarize } from './status.ts';
 import type { Update } from './update.ts';
 

@@ -46,7 +46,8 @@ export class Monitor {
     },
   );
   readonly #restarts = new RestartBackoff();
-  readonly #rpc: DaemonRpc = (method, params) => this.#options.daemon.rpc(method, params, { signal: this.#closed.signal });
+  readonly #rpc: DaemonRpc = (method, params) =>
+    this.#options.daemon.rpc(method, params, { signal: this.#closed.signal });
   readonly #server: ServerWatch;
   readonly #running: Promise<void>;
   #staleTimer: NodeJS.Timeout | undefined;
@@ -127,7 +128,8 @@ export class Monitor {
   async #restartIfCrashed(): Promise<void> {
     const socket = this.#options.daemon.socketPath;
     const hasFailed = existsSync(this.#hasSeenDaemon ? socket : startRecordsDir(process.env));
-    if (!hasFailed || !mustRestartDaemon() || !readPermanentPage(socket)?.withDaemon || (await isServerRunning())) return;
+    if (!hasFailed || !mustRestartDaemon() || !readPermanentPage(socket)?.withDaemon || (await isServerRunning()))
+      return;
     if (this.#closed.signal.aborted || !this.#restarts.take(Date.now())) return;
     await startDaemon(['--socket', socket]);
     this.#pollNow();

@@ -5,7 +5,7 @@ import { isMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import type { DaemonRpc } from '../client/folders.ts';
-import { announceWarnings, type KnownWarning, knownWarningsSchema, announcedTitlesOf } from './server-warnings.ts';
+import { announcedTitlesOf, announceWarnings, type KnownWarning, knownWarningsSchema } from './server-warnings.ts';
 
 const POLL_MS = 60_000;
 /** The tracker may wait 5 s for the health. */

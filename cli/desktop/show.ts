@@ -44,7 +44,8 @@ export async function showOnPage(
 async function launchUrl(socket: string): Promise<string> {
   const kept = readPermanentPage(socket);
   const url =
-    (kept && (await launchUrlOf(kept))) ?? (await startPageWithDaemon(socket).then(() => launchUrlOf(readPermanentPage(socket)!)));
+    (kept && (await launchUrlOf(kept))) ??
+    (await startPageWithDaemon(socket).then(() => launchUrlOf(readPermanentPage(socket)!)));
   if (url === null) throw new MtError('TIMEOUT', 'The page does not answer', 'Try again.');
   return url;
 }

@@ -1,5 +1,5 @@
-// Finds out whether the team's server offers a newer version. It reads only the index, once a day, and over verified HTTPS: otherwise anybody
-// on the network could lead the user to install a program. It downloads and runs nothing.
+// Finds out whether the team's server offers a newer version. It reads only the index, once a day, and over verified
+// HTTPS: otherwise anybody on the network could lead the user to install a program. It downloads and runs nothing.
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

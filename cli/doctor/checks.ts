@@ -13,11 +13,11 @@ import { type ErrorCode, HOW_TO_LOG_IN } from '../../codec/errors.ts';
 import { HAS_MODES } from '../../codec/system/base/users.ts';
 import { CLOCK_ADVICE } from '../../codec/system/desktop/desktop.ts';
 import { freeBytes } from '../../codec/system/files/disks.ts';
-import { makePrivateCommand, isKeyOpenToOthers, isOpenToOthers } from '../../codec/system/files/private.ts';
+import { isKeyOpenToOthers, isOpenToOthers, makePrivateCommand } from '../../codec/system/files/private.ts';
 import { openFilesLimit } from '../../codec/system/process/processes.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { VERSION } from '../client/version.ts';
-import { formatDuration, formatSize, plural, describePortMapping, describePendingUpdates } from '../render/units.ts';
+import { describePendingUpdates, describePortMapping, formatDuration, formatSize, plural } from '../render/units.ts';
 
 export type DaemonStatus = Result<ControlApi, 'status'>;
 export type TrackerStatus = Result<ControlApi, 'tracker_status'>;

@@ -1,9 +1,9 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { holdAdvice } from '../../codec/control/hold-text.ts';
-import { type DaemonRpc, copiesOf, foldersIfKnown } from '../client/folders.ts';
+import { copiesOf, type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
 import { copyAdvice, copyWarnings } from '../render/copies.ts';
-import { detailsCommand, statusSummary, folderProblemText } from '../render/folder-status.ts';
+import { detailsCommand, folderProblemText, statusSummary } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
 export async function checkFolders(rpc: DaemonRpc): Promise<Finding[]> {

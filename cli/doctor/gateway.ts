@@ -1,5 +1,5 @@
-// The check of `mt doctor` for the gateway whose address the trackers have. It opens that address as a browser would, and sends no secret.
-// Its findings are warnings at most, since the gateway may run on another computer.
+// The check of `mt doctor` for the gateway whose address the trackers have. It opens that address as a browser would,
+// and sends no secret. Its findings are warnings at most, since the gateway may run on another computer.
 import { once } from 'node:events';
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
@@ -49,7 +49,8 @@ export async function checkGateway(url: string, tracker: string | null = null): 
 export function unreachableGatewayAdvice(url: string, tracker: string | null): string {
   const advice =
     'Links and phones need it. Check that mt server or mt gateway runs there, that this is still its address, and that its router, proxy and firewall pass this port.';
-  const isInside = tracker !== null && urlReachability(`https://${tracker}`) === 'private' && urlReachability(url) === 'public';
+  const isInside =
+    tracker !== null && urlReachability(`https://${tracker}`) === 'private' && urlReachability(url) === 'public';
   return isInside
     ? `${advice} If it opens from another network, turn on NAT loopback in this network's router (docs/networking.md).`
     : advice;

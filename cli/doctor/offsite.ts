@@ -1,4 +1,5 @@
-// The check of `mt doctor` for a server that makes off-site copies. It is broken whenever `mt offsite status` exits with 9.
+// The check of `mt doctor` for a server that makes off-site copies. It is broken whenever `mt offsite status` exits
+// with 9.
 
 import { orNull } from '../../codec/or-null.ts';
 import { formatDuration } from '../render/units.ts';

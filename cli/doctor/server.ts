@@ -6,7 +6,7 @@ import { currentStatus, furtherWarnings } from '../server/current-status.ts';
 import { damageWarnings, readDocument } from '../server/files.ts';
 import { measureServer } from '../server/measures.ts';
 import { packageWarnings } from '../server/packages.ts';
-import { type ProgramStatus, type ServerStatus, type ServerWarning, errorSentenceOf } from '../server/status.ts';
+import { errorSentenceOf, type ProgramStatus, type ServerStatus, type ServerWarning } from '../server/status.ts';
 import { withStoreWarnings } from '../server/store-warnings.ts';
 import { checkAccounts } from './accounts.ts';
 import { bad, type Finding, good, warn } from './checks.ts';

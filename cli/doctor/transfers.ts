@@ -1,7 +1,8 @@
-// The checks of `mt doctor` on how files travel: whether some wait for a holder that is online and cannot be reached, and the tunnel.
+// The checks of `mt doctor` on how files travel: whether some wait for a holder that is online and cannot be reached,
+// and the tunnel.
 
 import { hasCause } from '../../codec/causes/causes.ts';
-import { MTU_DIAGNOSIS, MTU_ADVICE } from '../../codec/causes/unreached.ts';
+import { MTU_ADVICE, MTU_DIAGNOSIS } from '../../codec/causes/unreached.ts';
 import { type DaemonRpc, foldersIfKnown } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
 import { bad, type Finding, good, howToStartRelay, type PortCheck, warn } from './checks.ts';

@@ -1,5 +1,5 @@
-// Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows. `mt shell` and
-// the completions of bash, zsh and fish use it.
+// Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows.
+// `mt shell` and the completions of bash, zsh and fish use it.
 
 import type { DownloadRow, ShareRow } from '../../codec/control/control-api.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
@@ -44,7 +44,11 @@ const NONE: Candidates = { words: [], paths: false };
  * @param before the line's whole words, without `mt`.
  * @param current the unfinished word, perhaps empty.
  */
-export async function candidatesFor(before: readonly string[], current: string, lists: CompletionSources): Promise<Candidates> {
+export async function candidatesFor(
+  before: readonly string[],
+  current: string,
+  lists: CompletionSources,
+): Promise<Candidates> {
   if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
   if (before[0] === 'help') return startingWith(current, await helpTopics(before.slice(1)));
   const typed = commandNamed(before[0]!);

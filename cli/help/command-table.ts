@@ -1,11 +1,11 @@
-// Every command is a file in commands/, named as one types it. Running, help, manual, completion and suggestions all read this list, so
-// a new file is a new command. An action is a file in its parent's directory, and its name has both words: `server start`.
-// Loading is lazy: a run pays for one command only.
+// Every command is a file in commands/, named as one types it. Running, help, manual, completion and suggestions all
+// read this list, so a new file is a new command. An action is a file in its parent's directory, and its name has both
+// words: `server start`. Loading is lazy: a run pays for one command only.
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Interfaces } from '@oclif/core';
-import { BaseCommand, type MtCommandClass, type HelpSection } from '../common/base-command.ts';
+import { BaseCommand, type HelpSection, type MtCommandClass } from '../common/base-command.ts';
 import { positionalIndexes } from '../input/arguments.ts';
 import { visible } from '../input/definitions.ts';
 

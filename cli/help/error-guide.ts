@@ -1,5 +1,5 @@
-// Explains every error code: its meaning, its cause and its remedy. `mt help <CODE>` and the manual page mt-errors(7) are
-// made from this text. A code of codec/errors.ts that is missing here does not compile.
+// Explains every error code: its meaning, its cause and its remedy. `mt help <CODE>` and the manual page mt-errors(7)
+// are made from this text. A code of codec/errors.ts that is missing here does not compile.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 
 export interface ErrorEntry {

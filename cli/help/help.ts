@@ -1,5 +1,5 @@
-// `mt help` (the everyday commands), `mt help all` (every command, by task) and `mt help <command>` (oclif's command help with a
-// section of exit numbers). Loaded only when help is asked for.
+// `mt help` (the everyday commands), `mt help all` (every command, by task) and `mt help <command>` (oclif's command
+// help with a section of exit numbers). Loaded only when help is asked for.
 
 import { spawnSync } from 'node:child_process';
 import type { Interfaces } from '@oclif/core';

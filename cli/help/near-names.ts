@@ -1,5 +1,5 @@
-// Suggests the name that was probably meant when a group, file or user does not exist. The names come from the lists that completion
-// uses.
+// Suggests the name that was probably meant when a group, file or user does not exist. The names come from the lists
+// that completion uses.
 
 import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { type ErrorCode, MtError, withCommand } from '../../codec/errors.ts';
@@ -8,7 +8,7 @@ import { groupArg } from '../input/arguments.ts';
 import { didYouMean } from '../input/did-you-mean.ts';
 import { foldersContaining, workingDirectory } from '../input/group-paths.ts';
 import { quoteForShell } from '../render/quoted.ts';
-import { candidatesFor, type CompletionSources, positionals } from './candidates.ts';
+import { type CompletionSources, candidatesFor, positionals } from './candidates.ts';
 import type { ResolvedLine } from './command-table.ts';
 
 /** Which argument each error is about. */

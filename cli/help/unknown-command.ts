@@ -3,7 +3,7 @@ import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import { nearestCommandWord } from '../input/did-you-mean.ts';
 import { COMMAND_NAMES } from './command-table.ts';
-import { VERB_SYNONYMS, COMMAND_SYNONYMS } from './synonyms.ts';
+import { COMMAND_SYNONYMS, VERB_SYNONYMS } from './synonyms.ts';
 
 /**
  * Returns the USAGE error for an unknown command, with a suggestion.

@@ -7,9 +7,12 @@ import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { visible } from '../input/definitions.ts';
 import { didYouMean } from '../input/did-you-mean.ts';
-import { type ResolvedLine, loadActions } from './command-table.ts';
+import { loadActions, type ResolvedLine } from './command-table.ts';
 
-/** Fields by which oclif's parse errors differ: missing arguments are objects, surplus ones strings, unknown flags `flags`. */
+/**
+ * Fields by which oclif's parse errors differ: missing arguments are objects, surplus ones strings, unknown flags
+ * `flags`.
+ */
 interface ParseErrorFields {
   args?: readonly (string | { name: string })[];
   flags?: readonly string[];

@@ -1,4 +1,5 @@
-// The arguments that many commands take, each described once. `ignoreStdin`: oclif would read a missing argument from a pipe.
+// The arguments that many commands take, each described once. `ignoreStdin`: oclif would read a missing argument from a
+// pipe.
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -44,7 +45,9 @@ export const groupArg = Args.string({
   ...required,
   description: 'The group. You can leave it out inside its folder, or if you have only one',
 });
-/** A group that is never inferred: the command ends a membership, destroys data, or is about a group that is not yours. */
+/**
+ * A group that is never inferred: the command ends a membership, destroys data, or is about a group that is not yours.
+ */
 export const explicitGroupArg = Args.string({ ...required, description: 'The group' });
 export const userArg = Args.string({ ...required, description: 'The user' });
 /** A path in a group, as typed. `BaseCommand.readPath` reads it. */

@@ -1,4 +1,5 @@
-// Makes one argument of an invitation that was pasted after `mt join` without quotes, and that the shell split into words.
+// Makes one argument of an invitation that was pasted after `mt join` without quotes, and that the shell split into
+// words.
 
 import { decodeInvitation } from '../../codec/auth/invitation.ts';
 import { MtError } from '../../codec/errors.ts';

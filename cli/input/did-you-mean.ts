@@ -29,8 +29,8 @@ export function editDistance(a: string, b: string): number {
 }
 
 /**
- * The candidate that `word` most likely meant: up to a third of its letters may be wrong, or it is the beginning of one candidate only.
- * Capitals, and hyphens for underscores, do not count.
+ * The candidate that `word` most likely meant: up to a third of its letters may be wrong, or it is the beginning of one
+ * candidate only. Capitals, and hyphens for underscores, do not count.
  */
 export function didYouMean(word: string, candidates: Iterable<string>): string | undefined {
   const typed = plain(word);

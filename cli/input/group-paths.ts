@@ -26,7 +26,9 @@ export interface PathOptions {
   readonly allowTop?: boolean;
   /** Removed entries count as existing, for commands about the past. */
   readonly includeRemoved?: boolean;
-  /** The error for the top, and for a place outside the folders. The default is INVALID_NAME; releases fixed the others. */
+  /**
+   * The error for the top, and for a place outside the folders. The default is INVALID_NAME; releases fixed the others.
+   */
   readonly outsideCode?: 'INVALID_NAME' | 'INVALID_ARGUMENT' | 'NO_SUCH_FILE';
 }
 

@@ -1,4 +1,5 @@
-// Suggests the path that was probably meant, for commands that take directories too. It lists only the directories on the way.
+// Suggests the path that was probably meant, for commands that take directories too. It lists only the directories on
+// the way.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { nullOnFailure } from '../client/null-on-failure.ts';
@@ -10,7 +11,11 @@ import { didYouMean } from './did-you-mean.ts';
  * Returns a `catch` handler that rethrows the error, with a suggestion for the first of these paths that the group
  * lacks.
  */
-export function withPathSuggestion(rpc: DaemonRpc, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
+export function withPathSuggestion(
+  rpc: DaemonRpc,
+  groupId: string,
+  paths: readonly string[],
+): (error: unknown) => Promise<never> {
   return async (error) => {
     if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
     for (const path of paths.filter((one) => one !== '')) {

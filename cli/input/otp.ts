@@ -13,7 +13,10 @@ export function otpFlag(description: string) {
   return Flags.string({ description, helpValue: 'CODE' });
 }
 
-/** Makes one word of a code that was typed with spaces and without quotes. Its end would be taken for a name or a password. */
+/**
+ * Makes one word of a code that was typed with spaces and without quotes. Its end would be taken for a name or a
+ * password.
+ */
 export function joinOtpWords(argv: readonly string[]): string[] {
   const flagAt = argv.findIndex((word) => word === '--otp' || word.startsWith('--otp='));
   if (flagAt === -1) return [...argv];

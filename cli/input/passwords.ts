@@ -1,5 +1,5 @@
-// Gets a password: from the argument, from stdin with --password-stdin, or from the terminal without showing it. A password never
-// reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
+// Gets a password: from the argument, from stdin with --password-stdin, or from the terminal without showing it. A
+// password never reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
 
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -21,7 +21,10 @@ const PASS_IT = 'In a script, add --password-stdin and write the password to std
 
 export interface Password {
   readonly text: string;
-  /** How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has such a password. */
+  /**
+   * How earlier releases read the same bytes: with trailing blank lines, or a byte order mark. An account from then has
+   * such a password.
+   */
   readonly former: readonly string[];
   /** Prompts for the password again. Present if it was typed at a prompt. */
   readonly askAgain?: () => Promise<Password>;

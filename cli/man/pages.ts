@@ -1,5 +1,5 @@
-// Manual pages, made from the definitions that `mt help` reads: mt(1), one for each command and action, mt-errors(7); and those of the two daemons from
-// their own --help. Text in, roff out (groff_man(7)): no file is touched here.
+// Manual pages, made from the definitions that `mt help` reads: mt(1), one for each command and action, mt-errors(7);
+// and those of the two daemons from their own --help. Text in, roff out (groff_man(7)): no file is touched here.
 
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { VERSION } from '../client/version.ts';

@@ -107,7 +107,8 @@ export async function bundlePrograms(): Promise<Bundles> {
 /** Wraps the text as Node wraps a module. One byte per character, so that V8 can read it in place. */
 export function wrapAsModule(text: Buffer): Buffer {
   const body = text.toString().replace(/\n\/\/# sourceMappingURL=.*\n?$/, '');
-  // esbuild leaves regular expressions and tagged templates unescaped, and Buffer.from would keep only each character's low byte.
+  // esbuild leaves regular expressions and tagged templates unescaped, and Buffer.from would keep only each character's
+  // low byte.
   const escaped = body.replaceAll(
     /[\u0100-\uffff]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,

@@ -4,8 +4,8 @@ import { DEBIAN_EXECUTABLE as EXECUTABLE } from '../../codec/system/desktop/menu
 export const MANUAL_PAGE = '/usr/share/man/man1/mini-torrent.1.gz';
 
 /**
- * The name `mt` belongs to the alternatives of the tape programs, so the package may not own that file. It ranks above cpio (10), which
- * nearly every system has, and below mt-st (20), which only people with a tape drive install.
+ * The name `mt` belongs to the alternatives of the tape programs, so the package may not own that file. It ranks above
+ * cpio (10), which nearly every system has, and below mt-st (20), which only people with a tape drive install.
  */
 const MT_PRIORITY = 15;
 const SYSTEM_UNITS = "'mt-trackerd@*.service' mt-relay.service mt-keeper.service mt-gateway.service";

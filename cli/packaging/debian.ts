@@ -1,5 +1,5 @@
-// The Debian package: the single executable under the names of all three programs, units for systemd, manual pages and completions. It is
-// written byte by byte, so that neither Debian nor root is needed to make it.
+// The Debian package: the single executable under the names of all three programs, units for systemd, manual pages and
+// completions. It is written byte by byte, so that neither Debian nor root is needed to make it.
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

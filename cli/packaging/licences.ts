@@ -1,4 +1,5 @@
-// The licences of everything that a single executable consists of: ours, of the packages in it, and of Node with its libraries.
+// The licences of everything that a single executable consists of: ours, of the packages in it, and of Node with its
+// libraries.
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -15,7 +16,10 @@ const NOTICE = /^(licen[cs]e|copying|notice|third-party)/i;
 const PDFJS_NOTICES = ['cmaps/LICENSE', 'standard_fonts/LICENSE_FOXIT', 'wasm/LICENSE_*{JBIG2,OPENJPEG}'];
 const BUNDLED_SOURCES = ['cli/page/**/*.{ts,tsx}', 'cli/desktop/icon/*.ts', 'codec/system/process/addons.ts'];
 
-/** Every package whose code is shipped, by its path. The page's and the icon's libraries are devDependencies, since the build bundles them. */
+/**
+ * Every package whose code is shipped, by its path. The page's and the icon's libraries are devDependencies, since the
+ * build bundles them.
+ */
 export function shippedPackages(): Map<string, LockedPackage> {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, LockedPackage>;

@@ -1,5 +1,5 @@
-// The files of the macOS archive: the programs as npm installs them, beside an unchanged Node. A single executable would lose Node's
-// signature, and a Mac with Apple's processor runs no code without one.
+// The files of the macOS archive: the programs as npm installs them, beside an unchanged Node. A single executable
+// would lose Node's signature, and a Mac with Apple's processor runs no code without one.
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Entry } from './archives.ts';

@@ -1,5 +1,5 @@
-// npm run package [-- SYSTEM…]: builds what people download into dist/packages/, with checksums and an index. dist/packages/SYSTEM/ has
-// the single executable as it runs.
+// npm run package [-- SYSTEM…]: builds what people download into dist/packages/, with checksums and an index.
+// dist/packages/SYSTEM/ has the single executable as it runs.
 import { hash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ import {
 import { LAUNCHER_NAME } from '../../codec/system/desktop/menu-formats.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { type Entry, tar, zip } from './archives.ts';
-import { bundlePrograms, buildCodeCaches } from './bundles.ts';
+import { buildCodeCaches, bundlePrograms } from './bundles.ts';
 import { debianPackage } from './debian.ts';
 import { linuxExecutable, makeBlob } from './executable.ts';
 import { allLicences } from './licences.ts';
@@ -56,7 +56,10 @@ if (targets.some(({ system }) => system === 'windows') && !hasMakensis()) {
 
 async function packLinux(target: Target, node: string, folder: string): Promise<void> {
   const isHere = target.name === `${process.platform}-${process.arch}`;
-  const executable = await linuxExecutable(node, blobFor(target, isHere ? buildCodeCaches(programs) : new Map(), folder));
+  const executable = await linuxExecutable(
+    node,
+    blobFor(target, isHere ? buildCodeCaches(programs) : new Map(), folder),
+  );
   saveExecutable(target, executable);
   const architecture = target.processor === 'x64' ? 'amd64' : 'arm64';
   const [alone, archive, debian] = await Promise.all([

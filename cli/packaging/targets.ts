@@ -16,7 +16,10 @@ export interface Target {
   readonly addon: string;
 }
 
-/** A single executable needs the version that builds it. The packages for macOS appear later, and any Node 24 runs that archive. */
+/**
+ * A single executable needs the version that builds it. The packages for macOS appear later, and any Node 24 runs that
+ * archive.
+ */
 const NODE = process.versions.node;
 
 export const TARGETS: readonly Target[] = [

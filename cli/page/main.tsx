@@ -19,8 +19,9 @@ import { FactorBanner } from './people/second-factor.tsx';
 import { followGeneratedPassword, generatedPassword } from './state/generated-password.ts';
 import { followNames, personName, serverName } from './state/names.ts';
 import { alarms, followOperator, isOperator } from './state/operator.ts';
-import { followFactor } from './state/second-factor.ts';
 import {
+  connectionProblem,
+  currentRoute,
   downloads,
   groups,
   groupsProblem,
@@ -29,11 +30,10 @@ import {
   isLoading,
   isServerDown,
   localGroups,
-  currentRoute,
   start,
-  connectionProblem,
   userId,
 } from './state/page-state.ts';
+import { followFactor } from './state/second-factor.ts';
 import { keepPageOnDrop } from './transfers/dropped.ts';
 import { clearQueue } from './transfers/queue.ts';
 import { UploadQueue } from './transfers/queue-view.tsx';
@@ -42,8 +42,8 @@ import { ComputerView, LogOutHere } from './views/computer.tsx';
 import { GroupView } from './views/group.tsx';
 import { GroupList } from './views/groups.tsx';
 import { HomeView } from './views/home.tsx';
-import { UpdateOffer } from './views/program.tsx';
 import { ProblemBanner } from './views/problem-banner.tsx';
+import { UpdateOffer } from './views/program.tsx';
 import { Welcome } from './views/welcome.tsx';
 import { Icon, type IconName } from './widgets/icons.tsx';
 import { maskBidiInViews } from './widgets/mask-bidi.ts';

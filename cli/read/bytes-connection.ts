@@ -1,5 +1,6 @@
-// A control connection for one `read_file` (codec/control/read-api.ts). It hands the payload of `bytes` frames to a sink straight from one reused
-// buffer, and reads no further until the sink has taken it. All other frames pass through to the RPC layer.
+// A control connection for one `read_file` (codec/control/read-api.ts). It hands the payload of `bytes` frames to a
+// sink straight from one reused buffer, and reads no further until the sink has taken it. All other frames pass through
+// to the RPC layer.
 import { Duplex } from 'node:stream';
 import type { ByteSink } from '../../codec/content/file-tree.ts';
 import { BYTES_FRAME } from '../../codec/control/read-api.ts';
@@ -12,8 +13,8 @@ const BUFFER_SIZE = 256 * 1024;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Connects like `connectToOwnDaemon`, and routes file content to `sink`. If the sink fails, the connection is destroyed with
- * its error.
+ * Connects like `connectToOwnDaemon`, and routes file content to `sink`. If the sink fails, the connection is destroyed
+ * with its error.
  */
 export function connectForBytes(path: string, sink: ByteSink): { socket: Duplex; pipe: Pipe | null } {
   const buffer = Buffer.allocUnsafeSlow(BUFFER_SIZE);

@@ -29,7 +29,11 @@ export interface TreeFlags {
 }
 
 /** Checks both flags, and then applies `--cache`. @returns the revision of `--at`; null without it. */
-export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, rpc: DaemonRpc): Promise<number | null> {
+export async function applyTreeFlags(
+  groupId: string,
+  { at, cache }: TreeFlags,
+  rpc: DaemonRpc,
+): Promise<number | null> {
   const moment = at === undefined ? null : await readMoment(rpc, groupId, at);
   const size = cache === undefined ? null : parseCacheSize('--cache', cache);
   const revision = moment && (await rpc('resolve_moment', { group_id: groupId, moment })).revision;

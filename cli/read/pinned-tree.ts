@@ -32,7 +32,9 @@ export class PinnedTree implements FileTree {
   /** The last listing of each directory. */
   readonly #listings = new Map<string, Listing>();
 
-  /** @param openPaths the tree's paths that programs have open now. It is called only when a listed file has changed. */
+  /**
+   * @param openPaths the tree's paths that programs have open now. It is called only when a listed file has changed.
+   */
   constructor(tree: FileTree, openPaths: () => Promise<ReadonlySet<string>>) {
     this.#tree = tree;
     this.#openPaths = openPaths;

@@ -1,4 +1,5 @@
-// A group's `FileTree` (codec/content/file-tree.ts) as the daemon serves it over the control socket (codec/control/read-api.ts).
+// A group's `FileTree` (codec/content/file-tree.ts) as the daemon serves it over the control socket
+// (codec/control/read-api.ts).
 import type {
   ByteRange,
   ByteSink,

@@ -1,5 +1,10 @@
 // Describes what the first sync of a directory will do, for the prompts of `mt sync` and the page.
-import type { DirectoryComparison, FindingExample, ComparisonFinding, FirstSyncPreview } from '../../codec/control/preview-api.ts';
+import type {
+  ComparisonFinding,
+  DirectoryComparison,
+  FindingExample,
+  FirstSyncPreview,
+} from '../../codec/control/preview-api.ts';
 import type { FirstFetchPreview } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
@@ -69,7 +74,11 @@ export function firstFetchText(groupId: string, { files, size, room, fits }: Fir
     : `${groupId} has ${contents} to sync, and ${disk}.`;
 }
 
-export function selectionOfferText({ selection: { only, skip }, files, size }: NonNullable<FirstFetchPreview['offer']>): string {
+export function selectionOfferText({
+  selection: { only, skip },
+  files,
+  size,
+}: NonNullable<FirstFetchPreview['offer']>): string {
   const part = only.length > 0 ? `With only ${only.join(', ')}` : `Without ${skip.join(', ')}`;
   return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
 }

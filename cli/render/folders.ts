@@ -7,7 +7,7 @@ import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
 import { copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
-import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, folderProblemText } from './folder-status.ts';
+import { DEVICE_REASONS, detailsCommand, folderProblemText, STATUS_NAMES, statusSummary } from './folder-status.ts';
 import { lockTable } from './locks.ts';
 import { keyValueTable, table } from './table.ts';
 import { formatTime } from './units.ts';

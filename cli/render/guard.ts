@@ -29,7 +29,9 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   if (action === 'confirm' && publishing.length > 0) return publishing.join('\n');
   if (!released) return `Nothing is held in ${where}.`;
   const { overwritten, added, published, revision } = released;
-  const lines = [`Undoing the held changes (${formatHeldChanges(released)}). To wait for the files: mt wait ${group_id}`];
+  const lines = [
+    `Undoing the held changes (${formatHeldChanges(released)}). To wait for the files: mt wait ${group_id}`,
+  ];
   if (archived.length > 0) lines.push(...archivedLines(group_id, archived));
   else if (answer.archived === undefined && overwritten + added > 0)
     lines.push(`Changed and new files move to the archive for 30 days. To list them: mt sync ${group_id}`);

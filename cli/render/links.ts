@@ -1,5 +1,5 @@
 // Messages about public links, for `mt link` and the page. It is pure.
-import type { Disclosure, IgnoredUpload, CreatedLink } from '../../codec/control/link-control.ts';
+import type { CreatedLink, Disclosure, IgnoredUpload } from '../../codec/control/link-control.ts';
 import type { LinkMakers, LinkRow, LinkSuspension } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 

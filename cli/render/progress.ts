@@ -1,8 +1,9 @@
 // The progress bar of a transfer, on stderr: name, percentage, time left, rate, and below them the reason for a stall.
 // It prints nothing without a terminal or with NO_COLOR.
+
+import { supportsAnsi } from './colors.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { supportsAnsi } from './colors.ts';
 import { terminalWidthOf } from './screen.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 import { formatDuration, formatRate, formatSize, percentOf, plural, timeLeftMs } from './units.ts';

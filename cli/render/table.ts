@@ -1,7 +1,8 @@
 // Formats tables without borders that fit the terminal. Untrusted text is escaped here, in one place. The time is
 // linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
-import { escapeForTerminal, isPlainText } from './escape.ts';
+
 import { colorsFor } from './colors.ts';
+import { escapeForTerminal, isPlainText } from './escape.ts';
 import { columnsOf } from './screen.ts';
 import { truncateText, widthOf, wrap } from './text.ts';
 
@@ -111,7 +112,10 @@ function freeWidth({ needs, canShrink }: ColumnLayout): number {
 }
 
 /** Chooses the columns that fit into the available width, and the width of each. */
-function fit(all: readonly ColumnLayout[], availableWidth: number): { shown: readonly ColumnLayout[]; widths: readonly number[] } {
+function fit(
+  all: readonly ColumnLayout[],
+  availableWidth: number,
+): { shown: readonly ColumnLayout[]; widths: readonly number[] } {
   let shown = all;
   for (;;) {
     const widths = shrink(shown, availableWidth, COMFORTABLE);
@@ -145,7 +149,9 @@ export function keyValueTable(rows: readonly (readonly [name: string, value: str
   const availableWidth = columnsOf(process.stdout) - width;
   return rows
     .flatMap(([name, value]) =>
-      wrap(escapeForTerminal(value), availableWidth).map((line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`),
+      wrap(escapeForTerminal(value), availableWidth).map(
+        (line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`,
+      ),
     )
     .join('\n');
 }

@@ -48,7 +48,9 @@ export function describeOnlyHere({ only_here = 0, only_here_files = [] }: Result
   if (only_here_files.length === 0) return null;
   const shown = only_here_files.slice(0, ONLY_HERE_SHOWN);
   const columns = isFullOutput() ? Number.POSITIVE_INFINITY : NAME_COLUMNS;
-  const names = shown.map(({ file_name }) => truncateText(escapeForTerminal(pathOf(file_name)), columns, 'middle')).join(', ');
+  const names = shown
+    .map(({ file_name }) => truncateText(escapeForTerminal(pathOf(file_name)), columns, 'middle'))
+    .join(', ');
   const rest = only_here - shown.length;
   const more = rest > 0 ? ` and ${rest} more. See all: mt show_shares --only-here` : '';
   return `${plural(only_here, 'file exists', 'files exist')} only on this computer: ${names}${more}`;

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import { supportsAnsi } from './colors.ts';
 import { downloadLine } from './downloads.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
-import { supportsAnsi } from './colors.ts';
 import { pathOf } from './paths.ts';
 import { formatBar } from './progress.ts';
 import { terminalWidthOf } from './screen.ts';

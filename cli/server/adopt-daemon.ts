@@ -1,4 +1,5 @@
-// Adopts a daemon that `mt join` or `mt daemon start` has started, so that its transfers go on. Only its socket is used, never its process id.
+// Adopts a daemon that `mt join` or `mt daemon start` has started, so that its transfers go on. Only its socket is
+// used, never its process id.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nullOn } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';

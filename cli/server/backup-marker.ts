@@ -1,5 +1,5 @@
-// The marker of a backup directory. A disk that is not mounted leaves an empty directory on the system's disk, and backups there would be lost
-// with the server.
+// The marker of a backup directory. A disk that is not mounted leaves an empty directory on the system's disk, and
+// backups there would be lost with the server.
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';

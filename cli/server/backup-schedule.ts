@@ -131,7 +131,9 @@ export class BackupSchedule {
     } catch (error) {
       this.#isChanged ||= wasChanged;
       if (signal.aborted) return false;
-      this.problem = errorSentenceOf(toMtError(fileError(error, `The old backups in ${this.#directory} cannot be deleted`)));
+      this.problem = errorSentenceOf(
+        toMtError(fileError(error, `The old backups in ${this.#directory} cannot be deleted`)),
+      );
       log('error', `the backup has failed: ${this.problem}`);
       return false;
     }

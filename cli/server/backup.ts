@@ -10,7 +10,7 @@ import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import type { ServerBackup } from '../../codec/control/server-backup.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { defaultPeerDir, ownTrackerDir, stateDir, ownTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
+import { defaultPeerDir, ownTrackerDir, ownTrackerInfoPath, stateDir } from '../../codec/system/base/default-paths.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';

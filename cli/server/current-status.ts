@@ -6,7 +6,13 @@ import { VERSION } from '../client/version.ts';
 import { markerError } from './backup-marker.ts';
 import { damageWarnings } from './files.ts';
 import { querySupervisor } from './socket.ts';
-import { type ProgramStatus, RESTART_COMMANDS, type ServerStatus, type ServerWarning, errorSentenceOf } from './status.ts';
+import {
+  errorSentenceOf,
+  type ProgramStatus,
+  RESTART_COMMANDS,
+  type ServerStatus,
+  type ServerWarning,
+} from './status.ts';
 import { lacksLingering } from './systemd.ts';
 
 /** The only release whose supervisor reports neither versions nor warnings. */
@@ -60,7 +66,9 @@ function programWarnings({ name, state, message }: ProgramStatus): ServerWarning
   if (message === null) return [];
   if (state === 'running') return [{ code: 'CERTIFICATE', message }];
   const what =
-    state === 'failed' ? `has failed. Repair it, and run ${RESTART_COMMANDS}` : 'does not run, and the server keeps trying';
+    state === 'failed'
+      ? `has failed. Repair it, and run ${RESTART_COMMANDS}`
+      : 'does not run, and the server keeps trying';
   return [{ code: 'NOT_RUNNING', message: `The ${name} ${what}. ${message}` }];
 }
 

@@ -31,8 +31,8 @@ export const launchSchema = v.object({
 export type Launch = Readonly<v.InferOutput<typeof launchSchema>>;
 
 /**
- * The schema of an `LaunchOutcome`. It checks only the status fields that `mt server start` acts on; the rest is printed
- * unchanged.
+ * The schema of an `LaunchOutcome`. It checks only the status fields that `mt server start` acts on; the rest is
+ * printed unchanged.
  */
 const outcomeSchema = v.union([
   v.object({ error: storedErrorSchema }),

@@ -1,4 +1,5 @@
-// The server's own small files. Its three programs keep their usual data directories, so a set-up can switch to `mt server` and back.
+// The server's own small files. Its three programs keep their usual data directories, so a set-up can switch to `mt
+// server` and back.
 
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,9 +10,9 @@ import { ownServerDir, stateDir } from '../../codec/system/base/default-paths.ts
 import { replaceFileSync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
-import { DOCUMENTS, type Document, type DocumentName, DAMAGE_MESSAGES, type ServerOptions } from './documents.ts';
+import { DAMAGE_MESSAGES, DOCUMENTS, type Document, type DocumentName, type ServerOptions } from './documents.ts';
 import { REACH_OPTIONS } from './reach-options.ts';
-import { type ProgramName, type ServerWarning, errorSentenceOf } from './status.ts';
+import { errorSentenceOf, type ProgramName, type ServerWarning } from './status.ts';
 
 const DAMAGED_SUFFIX = /\.json\.damaged-\d+$/;
 
@@ -82,7 +83,10 @@ export function storedOptions(): ServerOptions | null {
 
 /** Returns a warning for each damaged file, and for each damaged copy that was kept when a file was rewritten. */
 export function damageWarnings(): ServerWarning[] {
-  const damaged = (Object.keys(DAMAGE_MESSAGES) as DocumentName[]).filter(isDamaged).map(damageError).map(errorSentenceOf);
+  const damaged = (Object.keys(DAMAGE_MESSAGES) as DocumentName[])
+    .filter(isDamaged)
+    .map(damageError)
+    .map(errorSentenceOf);
   const kept = (orNull(() => readdirSync(serverDir())) ?? [])
     .filter((name) => DAMAGED_SUFFIX.test(name))
     .map(

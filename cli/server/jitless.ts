@@ -1,4 +1,5 @@
-// The supervisor runs without V8's compilers, whose code would take 3 MiB. The single executable takes that option only from the environment.
+// The supervisor runs without V8's compilers, whose code would take 3 MiB. The single executable takes that option only
+// from the environment.
 const OPTION = ' --jitless';
 
 export function withJitless(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

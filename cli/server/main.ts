@@ -1,4 +1,5 @@
-// The process behind `mt server start`, a small bundle of its own. Its one argument is a `Launch` as JSON, which has no secret.
+// The process behind `mt server start`, a small bundle of its own. Its one argument is a `Launch` as JSON, which has no
+// secret.
 
 import * as v from 'valibot';
 import { toMtError } from '../../codec/errors.ts';
@@ -10,7 +11,7 @@ import { matchesStoredOptions, writeDocument } from './files.ts';
 import { removeJitless } from './jitless.ts';
 import { log } from './log.ts';
 import { claimSocket } from './socket.ts';
-import { type LaunchOutcome, errorSentenceOf } from './status.ts';
+import { errorSentenceOf, type LaunchOutcome } from './status.ts';
 import { Supervisor } from './supervisor.ts';
 import { takeRequestedLaunch } from './systemd.ts';
 
@@ -48,7 +49,8 @@ async function main({ output, ...own }: Launch): Promise<void> {
     const error = toMtError(thrown);
     if (error.cause && error.code === 'INTERNAL') console.error(error.cause);
     await supervisor.stop(false);
-    if (matchesStoredOptions(options) && error.code !== 'DATA_DIR_LOCKED') orNull(() => writeDocument('failure', error.toWire()));
+    if (matchesStoredOptions(options) && error.code !== 'DATA_DIR_LOCKED')
+      orNull(() => writeDocument('failure', error.toWire()));
     reportOutcome({ error: error.toWire() });
     process.exit(error.exit);
   }

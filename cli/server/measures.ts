@@ -10,7 +10,10 @@ import { formatSize, formatTime } from '../render/units.ts';
 import { defaultGatewayDir, readDocument } from './files.ts';
 import { type FullStatus, RESTART_COMMANDS, type ServerStatus, type ServerWarning } from './status.ts';
 
-/** A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of those. */
+/**
+ * A disk is almost full below this share of its size, unless it has this many bytes free. The store stops at half of
+ * those.
+ */
 const LOW_SHARE = 0.05;
 const LOW_BYTES_MAX = 10 * 2 ** 30;
 /**

@@ -1,4 +1,5 @@
-// Runs `mt offsite run` whenever a copy is due. All state is in the server's files, so a run that a person starts counts too.
+// Runs `mt offsite run` whenever a copy is due. All state is in the server's files, so a run that a person starts
+// counts too.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toMtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';

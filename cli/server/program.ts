@@ -12,7 +12,7 @@ import { orNull } from '../../codec/or-null.ts';
 import { logFile } from './files.ts';
 import { log, openLog } from './log.ts';
 import { mtArguments } from './run-mt.ts';
-import { type ProgramName, type ProgramStatus, type ServerWarning, errorSentenceOf } from './status.ts';
+import { errorSentenceOf, type ProgramName, type ProgramStatus, type ServerWarning } from './status.ts';
 
 const BACKOFF = { minMs: 500, maxMs: 30_000 };
 /** A run of this length resets the backoff. */

@@ -1,5 +1,5 @@
-// The options of `mt server start` about how members reach it. The tracker gets them as variables, which can also turn off what its
-// configuration file turns on.
+// The options of `mt server start` about how members reach it. The tracker gets them as variables, which can also turn
+// off what its configuration file turns on.
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import { MtError } from '../../codec/errors.ts';
 

@@ -62,7 +62,9 @@ export async function assignDisplayName(of: NameSubject, name: string | null, si
 
 /** Returns the accounts that are in no group. @throws MtError */
 export async function accountsWithoutGroup(): Promise<string[]> {
-  const { users } = await runMt<{ users: { user_id: string; memberships?: number }[] }>(ownTrackerCommand('users', 'list'));
+  const { users } = await runMt<{ users: { user_id: string; memberships?: number }[] }>(
+    ownTrackerCommand('users', 'list'),
+  );
   // A sole account is the founder's, which exists before the first group.
   return users.length === 1 ? [] : users.filter(({ memberships }) => memberships === 0).map(({ user_id }) => user_id);
 }

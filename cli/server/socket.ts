@@ -1,7 +1,7 @@
 // The supervisor's lock and socket. A connection gets the status as one line, and may send `stop`.
 //
-// Supervisors of 0.5.0 and 0.6.0 take no lock: each listens under a new name, and only then looks for other sockets. This one does that too,
-// so of two that start at once, at least one sees the other.
+// Supervisors of 0.5.0 and 0.6.0 take no lock: each listens under a new name, and only then looks for other sockets.
+// This one does that too, so of two that start at once, at least one sees the other.
 
 import { once } from 'node:events';
 import { openSync, readdirSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { fileError } from '../../codec/system/files/file-error.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../../codec/system/files/open-files.ts';
 import { makePrivateDirectory } from '../../codec/system/files/private.ts';
 import { waitForLock } from '../../codec/system/files/process-lock.ts';
-import { generatePipe, HAS_PIPES, writePipeFile, readPipeFile } from '../../codec/system/network/pipes.ts';
+import { generatePipe, HAS_PIPES, readPipeFile, writePipeFile } from '../../codec/system/network/pipes.ts';
 import { serverDir } from './files.ts';
 import type { ServerStatus } from './status.ts';
 
@@ -32,7 +32,11 @@ interface SocketHandlers {
   stop(): void;
 }
 
-/** Makes this process the only supervisor. @returns whether an earlier one was killed. @throws MtError DATA_DIR_LOCKED, DISK_FULL, PERMISSION */
+/**
+ * Makes this process the only supervisor.
+ * @returns whether an earlier one was killed.
+ * @throws MtError DATA_DIR_LOCKED, DISK_FULL, PERMISSION
+ */
 export async function claimSocket(served: SocketHandlers): Promise<boolean> {
   const lock = await lockServer();
   const own = `${Math.random().toString(36).slice(2, 10)}${SUFFIX}`;

@@ -1,5 +1,5 @@
-// Compares the team groups with what this computer has of them. Invariant: a group that the server lacks always has a warning, unless its
-// owner has declined. The supervisor itself warns while the store does not run.
+// Compares the team groups with what this computer has of them. Invariant: a group that the server lacks always has a
+// warning, unless its owner has declined. The supervisor itself warns while the store does not run.
 
 import { join } from 'node:path';
 import { causeOf, hasCause } from '../../codec/causes/causes.ts';
@@ -10,13 +10,19 @@ import type { Reason } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { ControlClient } from '../client/control-client.ts';
-import { folderRoots, type DaemonRpc } from '../client/folders.ts';
+import { type DaemonRpc, folderRoots } from '../client/folders.ts';
+import { nullOnFailure } from '../client/null-on-failure.ts';
 import { socketPath } from '../client/socket-path.ts';
 import { formatSize, plural } from '../render/units.ts';
 import { logFile, storedOptions } from './files.ts';
-import { type ServerStatus, type ServerWarning, type StoreStatus, RESTART_COMMANDS, errorSentenceOf } from './status.ts';
+import {
+  errorSentenceOf,
+  RESTART_COMMANDS,
+  type ServerStatus,
+  type ServerWarning,
+  type StoreStatus,
+} from './status.ts';
 import { storeSocketOf } from './store.ts';
-import { nullOnFailure } from '../client/null-on-failure.ts';
 
 /** The timeout for querying a daemon. The server's status must not wait for a tracker or a disk. */
 const RESPONSE_MS_MAX = 2_000;
@@ -46,7 +52,9 @@ export async function withStoreWarnings(
   const { store } = status;
   const [folders, shown] = await Promise.all([
     withDaemonRpc(socketPath(options.socket as string | undefined, process.env), signal, folderRoots),
-    queriesStore && store?.state === 'running' ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {})) : undefined,
+    queriesStore && store?.state === 'running'
+      ? withDaemonRpc(socket, signal, (rpc) => rpc('show_store', {}))
+      : undefined,
   ]);
   return {
     ...status,
@@ -170,7 +178,8 @@ function problemOf(
   socket: string,
 ): string | null {
   if (error) return `The store cannot keep ${group_id}. ${errorSentenceOf(error)}`;
-  const lastingProblems = folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
+  const lastingProblems =
+    folder?.troubles.filter((one) => causeOf(one)?.severity !== 'waiting' && !isUnlisted(one)) ?? [];
   const [first] = lastingProblems;
   if (first === undefined && has_unstorable)
     return `The store lacks files of ${group_id} whose paths never sync, such as those in .git. A member must rename or remove them.`;

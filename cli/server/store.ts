@@ -1,17 +1,17 @@
 // Supervises the store, a second daemon that keeps every team group. Its problems are warnings, and stop nothing else.
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { STORE_VARIABLE, type SupervisorRequests, type ProgramReport } from '../../codec/control/supervision.ts';
+import { type ProgramReport, STORE_VARIABLE, type SupervisorRequests } from '../../codec/control/supervision.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { orNull } from '../../codec/or-null.ts';
-import { requireSocketPath, stateDir, defaultTrackerInfoPath } from '../../codec/system/base/default-paths.ts';
+import { defaultTrackerInfoPath, requireSocketPath, stateDir } from '../../codec/system/base/default-paths.ts';
 import { socketPath } from '../client/socket-path.ts';
 import type { ServerOptions } from './documents.ts';
 import { hasDocument, removeDocument, writeDocument } from './files.ts';
 import { Program, type ProgramSpec } from './program.ts';
-import { runMt } from './run-mt.ts';
-import { type ServerWarning, type StoreStatus, RESTART_COMMANDS } from './status.ts';
 import { ownTrackerCommand } from './registration.ts';
+import { runMt } from './run-mt.ts';
+import { RESTART_COMMANDS, type ServerWarning, type StoreStatus } from './status.ts';
 
 /** The value of `--store` that turns the store off. */
 export const STORE_OFF = 'off';
@@ -73,7 +73,7 @@ export class Store {
   readonly #firstOutcome = Promise.withResolvers<void>();
   /** The problem that the current process has reported. */
   #problem: string | null = STARTING;
-  #refusal: Report['store_refusal'];
+  #refusal: ProgramReport['store_refusal'];
 
   constructor(spec: StoreSpec) {
     const { directory, socket, env, isForeground } = spec;

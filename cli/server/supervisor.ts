@@ -14,8 +14,8 @@ import { seriesOf } from './backup-names.ts';
 import { BackupSchedule, noteAccessChanged } from './backup-schedule.ts';
 import type { Launch, ServerOptions } from './documents.ts';
 import {
-  matchesStoredOptions,
   defaultGatewayDir,
+  matchesStoredOptions,
   programOf,
   readDocument,
   readIntactDocument,

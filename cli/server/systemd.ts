@@ -1,5 +1,5 @@
-// The server as a user unit of systemd, which `--at-login` installs. The unit's command is fixed, so `mt server start` and the supervisor
-// exchange their `Launch` and `LaunchOutcome` through files.
+// The server as a user unit of systemd, which `--at-login` installs. The unit's command is fixed, so `mt server start`
+// and the supervisor exchange their `Launch` and `LaunchOutcome` through files.
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';

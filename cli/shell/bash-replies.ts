@@ -1,6 +1,6 @@
-// Completion for bash. Unlike zsh and fish, bash gives its function the line as typed, with quotes and backslashes, and inserts the reply
-// as it is. It replaces only the text after the last open quote, `:` or `=`.
-import { type Candidates, candidatesFor, type CompletionSources } from '../help/candidates.ts';
+// Completion for bash. Unlike zsh and fish, bash gives its function the line as typed, with quotes and backslashes, and
+// inserts the reply as it is. It replaces only the text after the last open quote, `:` or `=`.
+import { type Candidates, type CompletionSources, candidatesFor } from '../help/candidates.ts';
 import { splitLine } from './words.ts';
 
 /**

@@ -1,4 +1,5 @@
-// The classic forms of `mt shell`: a trailing `q` ends any command, and `upload_file <group_id> <file_name> <size>` shares that file.
+// The classic forms of `mt shell`: a trailing `q` ends any command, and `upload_file <group_id> <file_name> <size>`
+// shares that file.
 
 import { positionals } from '../help/candidates.ts';
 import { commandNamed, resolveLine } from '../help/command-table.ts';

@@ -1,5 +1,5 @@
-// Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files and users it runs
-// `mt completion` again.
+// Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files
+// and users it runs `mt completion` again.
 
 import { BaseCommand } from '../common/base-command.ts';
 import { flagsOf } from '../help/candidates.ts';
@@ -102,7 +102,9 @@ async function fish(): Promise<string> {
   ];
   for (const [name, command] of await loadAllCommands()) {
     if (COMMAND_NAMES.includes(name))
-      lines.push(`complete -c mt -n __fish_use_subcommand -a ${name} -d ${singleQuoted(summaryOf(command.description))}`);
+      lines.push(
+        `complete -c mt -n __fish_use_subcommand -a ${name} -d ${singleQuoted(summaryOf(command.description))}`,
+      );
     const own: Record<string, { type: string; description?: string }> = visible(command.flags);
     for (const [flag, { type, description }] of Object.entries(own)) {
       const value = type === 'option' ? ' -r' : '';

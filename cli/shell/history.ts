@@ -29,7 +29,8 @@ export class History {
   }
 
   add(words: readonly string[]): void {
-    const line = withoutPassword(words).map(quoteForShell).join(' ').replace(/ q$/, " 'q'"); // a bare q would end the line
+    // a bare q would end the line
+    const line = withoutPassword(words).map(quoteForShell).join(' ').replace(/ q$/, " 'q'");
     if (line === '' || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     try {

@@ -5,7 +5,7 @@ import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
 import { expandHome } from '../../codec/system/base/typed-path.ts';
 import { decodeLines } from '../../codec/text/typed-text.ts';
-import { candidatesFor, type CompletionSources } from '../help/candidates.ts';
+import { type CompletionSources, candidatesFor } from '../help/candidates.ts';
 import { commandNamed } from '../help/command-table.ts';
 import { hasFlag } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -14,7 +14,7 @@ import { runCommandLine } from '../run.ts';
 import { fromClassicForm } from './classic-forms.ts';
 import { History } from './history.ts';
 import { localPaths } from './paths.ts';
-import { splitLine, splitWords, quotePartialWord } from './words.ts';
+import { quotePartialWord, splitLine, splitWords } from './words.ts';
 
 const PROMPT = 'mt> ';
 const EXIT_COMMANDS = new Set(['quit', 'exit', 'q']);

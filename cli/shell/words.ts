@@ -1,6 +1,7 @@
-// Splits a line of `mt shell` into words, by the plain rules of a POSIX shell: blanks separate words, '…' takes everything literally,
-// and in "…" and outside a backslash takes the next character literally (not on Windows, where it stands in paths). On Windows a doubled quote
-// and a backtick escape instead, as `shellWord` writes them. There are no variables, globs or pipes.
+// Splits a line of `mt shell` into words, by the plain rules of a POSIX shell: blanks separate words, '…' takes
+// everything literally, and in "…" and outside a backslash takes the next character literally (not on Windows, where it
+// stands in paths). On Windows a doubled quote and a backtick escape instead, as `shellWord` writes them. There are no
+// variables, globs or pipes.
 import { MtError } from '../../codec/errors.ts';
 import { ESCAPE } from '../../codec/system/base/shell-word.ts';
 import { expandHome } from '../../codec/system/base/typed-path.ts';

@@ -1,4 +1,5 @@
-// mt-trackerd groups add_member: makes an account a member of any group, also while registration is open. It needs the cluster key.
+// mt-trackerd groups add_member: makes an account a member of any group, also while registration is open. It needs the
+// cluster key.
 import * as v from 'valibot';
 import { printable, requireId } from '../../codec/ids.ts';
 import { addedRoleSchema } from '../../codec/tracker/people-api.ts';

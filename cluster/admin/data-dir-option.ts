@@ -1,4 +1,5 @@
-// Finds the data directory of a subcommand: the one of --data-dir, the default one of a tracker number, or the only one there is.
+// Finds the data directory of a subcommand: the one of --data-dir, the default one of a tracker number, or the only one
+// there is.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';

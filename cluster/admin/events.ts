@@ -1,5 +1,5 @@
-// mt-trackerd events: shows who did what and when, from the log of a data directory. It works while the tracker runs. Events contain no
-// secrets.
+// mt-trackerd events: shows who did what and when, from the log of a data directory. It works while the tracker runs.
+// Events contain no secrets.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { escapeBidi } from '../../codec/text/bidi.ts';
 import { sha256 } from '../node/base/digest.ts';

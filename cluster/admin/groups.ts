@@ -1,4 +1,5 @@
-// mt-trackerd groups: lists all groups, adds a member to one, removes one, or admits one to the store. It needs the cluster key.
+// mt-trackerd groups: lists all groups, adds a member to one, removes one, or admits one to the store. It needs the
+// cluster key.
 
 import { requireId } from '../../codec/ids.ts';
 import { parseOptions, usage } from '../process/arguments.ts';

@@ -1,4 +1,5 @@
-// mt-trackerd inventory: streams the entries and versions that a restore of a backup would have (codec/control/inventory.ts).
+// mt-trackerd inventory: streams the entries and versions that a restore of a backup would have
+// (codec/control/inventory.ts).
 
 import { pipeline } from 'node:stream/promises';
 import type { InventoryLine } from '../../codec/control/inventory.ts';

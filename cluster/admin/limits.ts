@@ -1,5 +1,5 @@
-// mt-trackerd limits: shows or sets the per-user quotas, and the policies for new accounts and logins. They are stored in the log, so all
-// trackers agree.
+// mt-trackerd limits: shows or sets the per-user quotas, and the policies for new accounts and logins. They are stored
+// in the log, so all trackers agree.
 
 import * as v from 'valibot';
 import { parseGatewayUrl } from '../../codec/auth/link-secret.ts';
@@ -9,7 +9,14 @@ import { fingerprintSchema, printable } from '../../codec/ids.ts';
 import { parseCount, parseSize } from '../../codec/text/typed-size.ts';
 import { auditDaysSchema } from '../../codec/tracker/audit-rpc.ts';
 import { parseOptions, parseRegistration, usage } from '../process/arguments.ts';
-import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster } from './connect.ts';
+import {
+  ADMIN_TIMEOUT_MS,
+  CLUSTER_OPTIONS,
+  CLUSTER_USAGE,
+  listUsers,
+  requireProtocol8,
+  withCluster,
+} from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 
 /** The most accounts named in the text output. --json names all. */

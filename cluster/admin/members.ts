@@ -1,4 +1,5 @@
-// mt-trackerd members: lists, adds and removes the trackers of a cluster. It works from any computer that has the cluster key.
+// mt-trackerd members: lists, adds and removes the trackers of a cluster. It works from any computer that has the
+// cluster key.
 
 import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import type { AdminAction } from '../../codec/cluster/admin-api.ts';
@@ -7,7 +8,7 @@ import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { warnOnStderr } from '../../codec/text/warning.ts';
 import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
-import { parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseOptions, parseTrackerNumber, usage } from '../process/arguments.ts';
 import { extendTrackerInfo } from '../process/tracker-info-file.ts';
 import { ADMIN_TIMEOUT_MS, type AdminConnection, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import { formatColumns } from './format-columns.ts';
@@ -22,7 +23,9 @@ export const members: Subcommand = {
     if (more.length > 0) throw usage('Too many arguments');
     const json = values.json === true;
     if (verb === 'list' && what === undefined) {
-      const status = await withCluster(values, env, (cluster) => cluster.call('members', {}, { timeoutMs: ADMIN_TIMEOUT_MS }));
+      const status = await withCluster(values, env, (cluster) =>
+        cluster.call('members', {}, { timeoutMs: ADMIN_TIMEOUT_MS }),
+      );
       process.stdout.write(json ? `${JSON.stringify(status)}\n` : formatStatus(status));
       return;
     }

@@ -14,7 +14,7 @@ import { quarantineState } from '../persistence/damaged-files.ts';
 import { DamageError } from '../persistence/database.ts';
 import { foundNewCluster, type NewCluster } from '../persistence/recover.ts';
 import { replay, replayLatest } from '../persistence/replay.ts';
-import { parseIndex, parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseIndex, parseOptions, parseTrackerNumber, usage } from '../process/arguments.ts';
 import { lockDataDir } from '../process/data-dir.ts';
 import { defaultDataDir } from '../process/paths.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
@@ -119,7 +119,10 @@ export function inspectForRecovery(archive: Archive, dataDir: string, before?: n
   };
 }
 
-function verifyFor(archive: Archive, before: number | undefined): VerifiedArchive & { readonly warning?: string | null } {
+function verifyFor(
+  archive: Archive,
+  before: number | undefined,
+): VerifiedArchive & { readonly warning?: string | null } {
   if (before !== undefined) return withEitherState(archive, (one) => verifyBefore(one, before));
   return archive.origin === null ? verifyArchive(archive) : verifyBackup(archive);
 }

@@ -1,4 +1,5 @@
-// mt-trackerd replay: shows the users, groups, members and files as they were after any entry of the log. It shows no secrets.
+// mt-trackerd replay: shows the users, groups, members and files as they were after any entry of the log. It shows no
+// secrets.
 
 import { MtError } from '../../codec/errors.ts';
 import { maskBidi } from '../../codec/text/bidi.ts';

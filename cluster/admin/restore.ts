@@ -1,5 +1,6 @@
-// mt-trackerd restore: puts a backup in place of a lost tracker, with its key. A cluster's only tracker is founded anew,
-// as by `recover`. One of several only gets the data and joins the others, since a second cluster beside them would diverge.
+// mt-trackerd restore: puts a backup in place of a lost tracker, with its key. A cluster's only tracker is founded
+// anew, as by `recover`. One of several only gets the data and joins the others, since a second cluster beside them
+// would diverge.
 import { chmodSync, copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
@@ -25,7 +26,7 @@ import { hasData, recordStart } from '../process/last-start.ts';
 import { writeOwnInfo } from '../process/own-cluster.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
-import { type RecoverySummary, inspectForRecovery, planNewCluster, suspensionLines } from './recover.ts';
+import { inspectForRecovery, planNewCluster, type RecoverySummary, suspensionLines } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 

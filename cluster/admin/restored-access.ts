@@ -1,7 +1,7 @@
 // Tells the operator what a restore has undone. A backup cannot know what happened after it, so each step states the
 // access that is in force again, and the command that changes it.
 
-import { isOver } from '../state/access/open-invitations.ts';
+import { isInvitationExhausted } from '../state/access/open-invitations.ts';
 import type { State } from '../state/model/state.ts';
 
 const LISTED_MAX = 20;
@@ -10,7 +10,9 @@ export function restoredAccessSteps(state: State, nowMs: number): string[] {
   const { operators, factors, policy } = state;
   const people = [...state.users.values()].filter(({ isStore }) => !isStore);
   const active = people.filter((user) => operators.suspensionOf(user) === undefined);
-  const invitations = [...state.invitations.values()].filter((one) => !isOver(one, state.elapsed, nowMs));
+  const invitations = [...state.invitations.values()].filter(
+    (one) => !isInvitationExhausted(one, state.elapsed, nowMs),
+  );
   const withRole = active.filter((user) => operators.roleOf(user) !== undefined);
   const withApp = active.filter((user) => factors.authenticatorOf(user) !== undefined);
   const time = `${new Date(state.now).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

@@ -1,4 +1,5 @@
-// mt-trackerd store_code and retire_store: give the server's store a computer, and take it away. Both need the cluster key.
+// mt-trackerd store_code and retire_store: give the server's store a computer, and take it away. Both need the cluster
+// key.
 
 import * as v from 'valibot';
 import { encodeInvitation, generateInvitation, hashInvitationSecret } from '../../codec/auth/invitation.ts';
@@ -24,7 +25,11 @@ export const storeCode: Subcommand = {
         "--beside takes the fingerprint of a member's daemon on the store's computer, as in mt status --json",
       );
     const invitation = generateInvitation();
-    const params = { invitation_id: invitation.id, secret_hash: hashInvitationSecret(invitation), ...(beside && { beside }) };
+    const params = {
+      invitation_id: invitation.id,
+      secret_hash: hashInvitationSecret(invitation),
+      ...(beside && { beside }),
+    };
     const made = await withCluster(values, env, async (cluster, infoPath) => {
       const { user_id } = await cluster.call('store_code', params, { timeoutMs: ADMIN_TIMEOUT_MS });
       const [fingerprint] = fingerprintsOfPem(readKeyFile(clusterKeyPath(values['cluster-key'], env))!);

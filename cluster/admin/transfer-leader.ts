@@ -1,5 +1,5 @@
 // mt-trackerd transfer-leader: lets another tracker lead, for example before maintenance.
-import { parseTrackerNumber, parseOptions, usage } from '../process/arguments.ts';
+import { parseOptions, parseTrackerNumber, usage } from '../process/arguments.ts';
 import { ADMIN_TIMEOUT_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 

@@ -7,13 +7,20 @@ import type { AdminApi, IssuedLoginCode } from '../../codec/cluster/admin-api.ts
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId, requirePassword } from '../../codec/ids.ts';
 import { decodePassword } from '../../codec/text/typed-text.ts';
-import { removalLines, suspensionLines, authenticatorReminder } from '../../codec/tracker/departure-text.ts';
+import { authenticatorReminder, removalLines, suspensionLines } from '../../codec/tracker/departure-text.ts';
 import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { parseOptions, usage } from '../process/arguments.ts';
-import { CLUSTER_OPTIONS, CLUSTER_USAGE, listUsers, requireProtocol8, withCluster, ADMIN_TIMEOUT_MS } from './connect.ts';
+import {
+  ADMIN_TIMEOUT_MS,
+  CLUSTER_OPTIONS,
+  CLUSTER_USAGE,
+  listUsers,
+  requireProtocol8,
+  withCluster,
+} from './connect.ts';
+import { formatColumns } from './format-columns.ts';
 import { storeCopiesText } from './store.ts';
 import type { Subcommand } from './subcommand.ts';
-import { formatColumns } from './format-columns.ts';
 
 const OWN = {
   'password-stdin': { type: 'boolean' },
@@ -132,7 +139,10 @@ function unknownVerb(word: string): MtError {
   return new MtError('USAGE', `users has no action "${printable(word)}"`, `Choose one of: ${choice}`);
 }
 
-async function setPassword({ user_id, flags, call }: Request, method: 'add_user' | 'reset_password'): Promise<VerbOutput> {
+async function setPassword(
+  { user_id, flags, call }: Request,
+  method: 'add_user' | 'reset_password',
+): Promise<VerbOutput> {
   const is_drawn = flags['password-stdin'] !== true;
   const password = is_drawn ? generatePassword() : requirePassword(decodePassword(await buffer(process.stdin)));
   const result: Result<AdminApi, 'reset_password'> = await call(method, { user_id, password, is_drawn });

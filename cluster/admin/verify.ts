@@ -1,6 +1,6 @@
-// mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every row of the state. It also applies
-// the log again and compares the result with the state. It only reads, and works while the tracker runs. A damaged state file beside a
-// log that can rebuild it is reported, and is no failure.
+// mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every row of the
+// state. It also applies the log again and compares the result with the state. It only reads, and works while the
+// tracker runs. A damaged state file beside a log that can rebuild it is reported, and is no failure.
 
 import { closing } from '../../codec/closing.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -115,7 +115,10 @@ export function verifyBackup(archive: Archive): VerifiedArchive & { readonly war
 }
 
 /** Runs `check` with the state file, and if that is damaged, on the log alone. */
-export function withEitherState(archive: Archive, check: (archive: Archive) => Omit<VerifiedArchive, 'isRebuilt'>): VerifiedArchive {
+export function withEitherState(
+  archive: Archive,
+  check: (archive: Archive) => Omit<VerifiedArchive, 'isRebuilt'>,
+): VerifiedArchive {
   try {
     if (archive.statePath !== null) scrubFile(archive.statePath, archive.stateSavedAt);
     return { ...check(archive), isRebuilt: false };

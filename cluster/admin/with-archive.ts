@@ -1,4 +1,5 @@
-// Opens a data directory for a subcommand and closes it in any case. Damage in it becomes an error that people understand.
+// Opens a data directory for a subcommand and closes it in any case. Damage in it becomes an error that people
+// understand.
 
 import { closing } from '../../codec/closing.ts';
 import { MtError } from '../../codec/errors.ts';

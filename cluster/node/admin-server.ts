@@ -1,5 +1,5 @@
-// Serves `mt-trackerd <subcommand>` on the tracker's port (codec/cluster/admin-api.ts). Only connections with a certificate signed by the
-// cluster key get here.
+// Serves `mt-trackerd <subcommand>` on the tracker's port (codec/cluster/admin-api.ts). Only connections with a
+// certificate signed by the cluster key get here.
 import type { TLSSocket } from 'node:tls';
 import { type AdminApi, adminApi, adminHelloSchema } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';

@@ -1,5 +1,5 @@
-// A tracker as a member of its cluster. It wires together the engine, presence, Raft snapshots, membership reconciliation
-// and the servers' dependencies. It exists once the tracker belongs to a cluster.
+// A tracker as a member of its cluster. It wires together the engine, presence, Raft snapshots, membership
+// reconciliation and the servers' dependencies. It exists once the tracker belongs to a cluster.
 
 import type { Logger } from 'pino';
 import {
@@ -339,7 +339,10 @@ export class Member {
     });
   }
 
-  /** Logs `expire` for these sessions, and whenever the state has work that only a command can do. Jobs get one after another. */
+  /**
+   * Logs `expire` for these sessions, and whenever the state has work that only a command can do. Jobs get one after
+   * another.
+   */
   async #expire(sessions: Payloads['expire']['sessions'] = []): Promise<void> {
     const isDue = this.#clock.isDue || isWorkDue(this.engine.state, this.#clock.elapsedMs);
     if (sessions.length === 0 && (!isDue || this.#expiringCount > 0)) return;

@@ -1,5 +1,5 @@
-// A member whose log is whole, while it gets a state again. It votes and appends, because its log has acknowledged entries, but it never
-// leads and serves no daemon. The state comes from the first of these that works:
+// A member whose log is whole, while it gets a state again. It votes and appends, because its log has acknowledged
+// entries, but it never leads and serves no daemon. The state comes from the first of these that works:
 //
 //   1. its own log's history;
 //   2. the state file of any other tracker whose position is on this log's hash chain;
@@ -24,7 +24,7 @@ import { settleInOrder, windowsOf } from './maintenance/images.ts';
 import { RaftSnapshotReceiver } from './maintenance/raft-snapshot-receiver.ts';
 import type { StatusRow } from './membership/cluster-status.ts';
 import { Driver, type DriverHost } from './replication/driver.ts';
-import { currentMembers, type RosterEntry, formatTrackers } from './replication/roster.ts';
+import { currentMembers, formatTrackers, type RosterEntry } from './replication/roster.ts';
 import type { ChannelConnection } from './transport/channel.ts';
 import type { Channels } from './transport/channels.ts';
 

@@ -25,7 +25,7 @@ import { Member, type MemberOptions } from './member.ts';
 import { Formation } from './membership/formation.ts';
 import type { Driver } from './replication/driver.ts';
 import type { RaftEngine } from './replication/raft-engine.ts';
-import { currentMembers, rosterOf, formatTrackers } from './replication/roster.ts';
+import { currentMembers, formatTrackers, rosterOf } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
 import type { ServerHealth } from './server/server-health.ts';
 import { Standby, type StateLoss } from './standby.ts';

@@ -1,4 +1,5 @@
-// Applies one committed entry that carries a command. A running tracker and every replay come through here, so they agree on what it means.
+// Applies one committed entry that carries a command. A running tracker and every replay come through here, so they
+// agree on what it means.
 
 import { MtError } from '../../codec/errors.ts';
 import { apply, refuseEntry } from '../state/apply.ts';

@@ -1,5 +1,5 @@
-// Opens a data directory only for reading, even while its tracker runs. `events` and `verify` use it. It writes nothing there, and takes
-// no lock.
+// Opens a data directory only for reading, even while its tracker runs. `events` and `verify` use it. It writes nothing
+// there, and takes no lock.
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { ManifestTable } from './manifest-table.ts';
 import { RaftSnapshotTable } from './raft-snapshot-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { STATE_FILE, StateFile } from './state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE, membershipOf } from './tracker-database.ts';
+import { DATABASE_FILE, membershipOf, WATERMARK_FILE } from './tracker-database.ts';
 
 export interface Archive {
   /** Where a backup was taken; null for a tracker's own data. */
@@ -69,7 +69,8 @@ export function membershipOfLog({ log, snapshots, identity }: Archive, before = 
 
 function archiveOf(db: Db, dataDir: string, isFile: boolean): Archive {
   if (db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'attachments'").get() === undefined) {
-    db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)'); // the earlier releases have none
+    // the earlier releases have none
+    db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)');
   }
   const scratches: StateFile[] = [];
   const marked = (): number => (isFile ? 0 : watermarkCommitIndex(join(dataDir, WATERMARK_FILE)));

@@ -74,7 +74,10 @@ function strip(path: string, nowMs: number, commit: number): void {
   })();
 }
 
-/** Stores a state file in a log's database as its newest Raft snapshot. Under rules 1 to 3 the log needs none, and stays as the releases read it. */
+/**
+ * Stores a state file in a log's database as its newest Raft snapshot. Under rules 1 to 3 the log needs none, and stays
+ * as the releases read it.
+ */
 function embed(statePath: string, path: string): void {
   const file = new StateFile(statePath, 'read');
   const { position, state } = file;
@@ -92,7 +95,8 @@ function embed(statePath: string, path: string): void {
   const chunk = Buffer.alloc(IMAGE_CHUNK_BYTES);
   db.transaction(() => {
     for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) writer.add(chunk.subarray(0, size));
-    // The tracker may have cut its log between the two copies, or its log may begin at a Raft snapshot that this one replaces.
+    // The tracker may have cut its log between the two copies, or its log may begin at a Raft snapshot that this one
+    // replaces.
     records.write('log_start', { purged_index: index, purged_term: term });
     snapshots.complete(writer.finish());
   })();

@@ -16,7 +16,10 @@ import { isDiskFull } from './disk-full.ts';
 
 export type Db = Database.Database;
 
-/** 4 MiB of WAL between checkpoints: some 200 transactions share a checkpoint's own fsyncs, and copying it stalls the tracker for about 10 ms. */
+/**
+ * 4 MiB of WAL between checkpoints: some 200 transactions share a checkpoint's own fsyncs, and copying it stalls the
+ * tracker for about 10 ms.
+ */
 const WAL_AUTOCHECKPOINT_PAGES = 1_024;
 /** The page cache. The log is written and read in order, so a larger cache would only cost memory. */
 const CACHE_KIB = 8 * 1024;

@@ -28,7 +28,10 @@ export function isDiskFull(error: unknown, databasePath?: string): boolean {
   return fullDatabases.has(databasePath);
 }
 
-/** Repeats the write to learn its errno. SQLite ignores bytes behind a WAL's last frame, and holds no lock on that file. @returns its error, or null. */
+/**
+ * Repeats the write to learn its errno. SQLite ignores bytes behind a WAL's last frame, and holds no lock on that file.
+ * @returns its error, or null.
+ */
 function tryToGrow(walPath: string): unknown {
   let fd: number | undefined;
   let size = 0;

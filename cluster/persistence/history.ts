@@ -1,6 +1,6 @@
-// The log's past: rows at and before log_start.purged_index, which the consensus core does not see any more. They are kept for the
-// audit unless the user shortens them, and fetched from other trackers where a Raft snapshot took their place. Rows from elsewhere
-// count once the hash chain through them ends in the one that is here.
+// The log's past: rows at and before log_start.purged_index, which the consensus core does not see any more. They are
+// kept for the audit unless the user shortens them, and fetched from other trackers where a Raft snapshot took their
+// place. Rows from elsewhere count once the hash chain through them ends in the one that is here.
 
 import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
@@ -101,8 +101,8 @@ export class History {
 
   /**
    * Stores rows that another tracker gave for the beginning of the gap.
-   * @returns false when the gap is closed and the chain through it does not end where it should: all rows before its end are
-   * forgotten then, to be fetched anew.
+   * @returns false when the gap is closed and the chain through it does not end where it should: all rows before its
+   * end are forgotten then, to be fetched anew.
    */
   fill(gap: Gap, rows: readonly HistoryRow[]): boolean {
     return this.#db.transaction(() => {

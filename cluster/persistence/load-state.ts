@@ -1,6 +1,6 @@
-// Opens a tracker's state at its start. A state file that is missing, or does not belong to the log, is built anew beside it: from the
-// newest stored Raft snapshot and the entries after that. So the data of an earlier release is converted, and a backup is unpacked. The log
-// does not change meanwhile, so a crash only repeats the work.
+// Opens a tracker's state at its start. A state file that is missing, or does not belong to the log, is built anew
+// beside it: from the newest stored Raft snapshot and the entries after that. So the data of an earlier release is
+// converted, and a backup is unpacked. The log does not change meanwhile, so a crash only repeats the work.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Sha256 } from '../state/log/types.ts';
@@ -12,7 +12,10 @@ import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { type Position, removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import type { TrackerDatabase } from './tracker-database.ts';
 
-/** There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is whole. */
+/**
+ * There is no state, and this log's history cannot make one. The part of the log that the consensus core reads is
+ * whole.
+ */
 export class NoStateError extends StateDamageError {
   constructor(why: string) {
     super(`the state is gone, and cannot be rebuilt from this log (${why})`);
@@ -83,7 +86,8 @@ export function requireNotOlder({ state }: StateFile, savedAt: number): void {
  * memory.
  */
 function catchUp(database: TrackerDatabase, file: StateFile): void {
-  const rows = () => applyRows(database, file.state, database.log.chainAt(file.state.index), database.commitIndex, 'required');
+  const rows = () =>
+    applyRows(database, file.state, database.log.chainAt(file.state.index), database.commitIndex, 'required');
   for (const _ of rows()) {
     if (!file.isSaveDue) continue;
     if (!file.save(database.positionAt(file.state.index))) break;
@@ -105,7 +109,11 @@ function requireInLog({ log, identity }: TrackerDatabase, { meta }: Position): v
  * Opens a state file, or returns null if it is missing or does not match the log.
  * @param onUnfit called for a mismatch.
  */
-function openFitting(database: TrackerDatabase, path: string, onUnfit?: (position: Position) => void): StateFile | null {
+function openFitting(
+  database: TrackerDatabase,
+  path: string,
+  onUnfit?: (position: Position) => void,
+): StateFile | null {
   if (!existsSync(path)) return null;
   if (isOfLaterFormat(path)) throw new StateDamageError('the state file is marked as read-only');
   const file = new StateFile(path);
@@ -140,7 +148,8 @@ export function* rebuildState(database: TrackerDatabase, sha256: Sha256): Genera
 }
 
 /**
- * Applies the history to a state of this log until it reaches the newest Raft snapshot, closes it, and installs it. It pauses after each entry.
+ * Applies the history to a state of this log until it reaches the newest Raft snapshot, closes it, and installs it. It
+ * pauses after each entry.
  * @throws DamageError when the history does not have all that is needed.
  */
 export function* completeState(database: TrackerDatabase, file: StateFile): Generator<void> {

@@ -1,5 +1,5 @@
-// Manifests by their SHA-256, as releases 0.1.0 to 0.3.0 store them: those of their Raft snapshots, and the attachments of entries under log rules
-// 1 to 3. Since rules 4 the state has its own, and nothing is added here.
+// Manifests by their SHA-256, as releases 0.1.0 to 0.3.0 store them: those of their Raft snapshots, and the attachments
+// of entries under log rules 1 to 3. Since rules 4 the state has its own, and nothing is added here.
 
 import { hash as digest } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';

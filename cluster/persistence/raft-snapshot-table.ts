@@ -1,5 +1,5 @@
-// Snapshots of the applied state, in chunks. A Raft snapshot exists once its row does: the row is written last, with the hash of all
-// chunks. The founding "snapshot" at index 0 has no row and no state: only a membership.
+// Snapshots of the applied state, in chunks. A Raft snapshot exists once its row does: the row is written last, with
+// the hash of all chunks. The founding "snapshot" at index 0 has no row and no state: only a membership.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { Statement } from 'better-sqlite3';

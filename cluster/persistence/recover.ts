@@ -1,5 +1,5 @@
-// Founds a new cluster from the log of one tracker, when the majority of the old one is lost for good. The new cluster gets a new id and
-// the data a new incarnation, so messages of the old cluster can do no harm.
+// Founds a new cluster from the log of one tracker, when the majority of the old one is lost for good. The new cluster
+// gets a new id and the data a new incarnation, so messages of the old cluster can do no harm.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../codec/closing.ts';

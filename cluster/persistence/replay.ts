@@ -1,5 +1,5 @@
-// Applies the log of a database to a state again, with every checksum and the chain verified: at a tracker's start, for listing events,
-// for verifying.
+// Applies the log of a database to a state again, with every checksum and the chain verified: at a tracker's start, for
+// listing events, for verifying.
 
 import { advance } from '../state/apply.ts';
 import type { Applied, Command, Sha256 } from '../state/log/types.ts';
@@ -28,7 +28,11 @@ export interface Replay {
   readonly state: State;
   /** Applies and yields the entries through the current commit index. Call it again for later entries. */
   more(): Generator<ReplayedEntry>;
-  /** Verifies the entries after `state.index` without applying them. @returns the last verified index. @throws DamageError */
+  /**
+   * Verifies the entries after `state.index` without applying them.
+   * @returns the last verified index.
+   * @throws DamageError
+   */
   verifyRest(): number;
 }
 
@@ -133,7 +137,8 @@ export function* applyRows(
     if (attachment === null && row.manifest_hash !== null && manifests === 'required') {
       throw new DamageError(`the manifest of log row ${row.log_index} is missing`);
     }
-    // The earlier releases deleted a pack after their next Raft snapshot, and kept the manifests that were still in use.
+    // The earlier releases deleted a pack after their next Raft snapshot, and kept the manifests that were still in
+    // use.
     const stored = (hash: string) => tables.manifests.get(Buffer.from(hash, 'hex'));
     yield { row, ...applyEntry(state, row.log_index, row.data, attachment ?? stored) };
   }

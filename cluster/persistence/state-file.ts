@@ -1,5 +1,6 @@
-// The applied state in a SQLite file of its own. Commands change it inside one long transaction, which stays in memory until `save`. The log
-// is durable already, so the file is saved only now and then, and a restart replays the entries since.
+// The applied state in a SQLite file of its own. Commands change it inside one long transaction, which stays in memory
+// until `save`. The log is durable already, so the file is saved only now and then, and a restart replays the entries
+// since.
 
 import { closeSync, mkdtempSync, openSync, readSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +22,10 @@ import { connect, type Db, isBlob, isDamage, isDiskError, openReadOnly } from '.
 import { isDiskFull } from './disk-full.ts';
 
 export const STATE_FILE = 'state.sqlite';
-/** The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 2,000 new files, or 1 MiB of manifests. */
+/**
+ * The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 2,000 new
+ * files, or 1 MiB of manifests.
+ */
 const UNSAVED_ROWS_MAX = 8_000;
 const CACHE_KIB = 32 * 1024;
 /** The WAL is copied into the file once it has 4 MiB, and cut back to 32 MiB after a reader has made it grow. */
@@ -47,7 +51,10 @@ export interface StateImage extends Position {
   release(): void;
 }
 
-/** `scratch`: a temporary file, which need not survive a crash. `read`: a view of another process's file, as it is when it is opened. */
+/**
+ * `scratch`: a temporary file, which need not survive a crash. `read`: a view of another process's file, as it is when
+ * it is opened.
+ */
 type Mode = 'durable' | 'scratch' | 'read';
 
 export class StateFile {
@@ -261,7 +268,8 @@ export function databaseOf(db: Db): Database {
   return {
     exec: (sql) => void db.exec(sql),
     prepare(sql) {
-      // SQLite compiles many statements with ORDER BY again whenever a plain parameter is bound, which takes ten times the query.
+      // SQLite compiles many statements with ORDER BY again whenever a plain parameter is bound, which takes ten times
+      // the query.
       const statement = asStateDamage(() => db.prepare(sql.replaceAll('?', '+?')));
       if (statement.reader) statement.raw();
       return {
@@ -284,7 +292,10 @@ export function removeStateFile(path: string): void {
   for (const suffix of ['', '-journal', '-wal', '-shm']) rmSync(path + suffix, { force: true });
 }
 
-/** Durably replaces one state file with another. Both must be closed, and `from` must have no WAL (`checkpointAndClose`). */
+/**
+ * Durably replaces one state file with another. Both must be closed, and `from` must have no WAL
+ * (`checkpointAndClose`).
+ */
 export function replaceStateFile(from: string, to: string): void {
   removeStateFile(to);
   syncDirectorySync(dirname(to));

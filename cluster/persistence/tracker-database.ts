@@ -237,7 +237,8 @@ export class TrackerDatabase {
     const { index } = snapshot.meta;
     try {
       this.transaction(() => {
-        // Always at least one entry later: only the Raft snapshot that is replaced here may have the chain hash of the old start.
+        // Always at least one entry later: only the Raft snapshot that is replaced here may have the chain hash of the
+        // old start.
         const from = Math.max(index - kept.entries, this.log.firstIndex());
         const start = Math.min(this.log.startWithin(from, index, kept.bytes), neededAfter);
         this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));

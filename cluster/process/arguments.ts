@@ -1,5 +1,5 @@
-// Reads the command line of mt-trackerd, its environment and its configuration file. It checks everything and changes nothing.
-// Subcommands read their own arguments (admin/).
+// Reads the command line of mt-trackerd, its environment and its configuration file. It checks everything and changes
+// nothing. Subcommands read their own arguments (admin/).
 
 import { resolve } from 'node:path';
 import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
@@ -56,7 +56,10 @@ export interface TrackerArguments {
   readonly connections: AdmissionLimits;
   /** Null: this tracker runs no relay. */
   readonly relay: TrackerRelaySettings | null;
-  /** Set before any daemon is served; null: the cluster keeps its policy. Only a flag gives it, since a restart must not undo a later change. */
+  /**
+   * Set before any daemon is served; null: the cluster keeps its policy. Only a flag gives it, since a restart must not
+   * undo a later change.
+   */
   readonly registration: Registration | null;
   /** Whether to install or to remove the autostart entry; null: neither. */
   readonly atLogin: boolean | null;

@@ -1,8 +1,8 @@
 // mt-trackerd --at-login and --no-at-login: installs or removes the entry that starts this tracker when its user logs
 // in.
 
-import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import { ownTrackerDir } from '../../codec/system/base/default-paths.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../codec/system/base/own-files.ts';
 import {
   autostartName,
   BEFORE_LOGIN_COMMAND,

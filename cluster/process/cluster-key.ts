@@ -1,5 +1,6 @@
-// Reads the cluster key file and checks that no other user can read it. On loopback the first start makes the key; elsewhere `init`
-// does. If several trackers start at once they agree on one key, because the file appears complete and only once.
+// Reads the cluster key file and checks that no other user can read it. On loopback the first start makes the key;
+// elsewhere `init` does. If several trackers start at once they agree on one key, because the file appears complete and
+// only once.
 import { randomBytes } from 'node:crypto';
 import {
   closeSync,
@@ -19,7 +20,7 @@ import { MtError } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/base/shell-word.ts';
 import { syncDirectorySync } from '../../codec/system/files/durable.ts';
 import { fileError } from '../../codec/system/files/file-error.ts';
-import { makePrivateCommand, isKeyOpenToOthers, makePrivateFile } from '../../codec/system/files/private.ts';
+import { isKeyOpenToOthers, makePrivateCommand, makePrivateFile } from '../../codec/system/files/private.ts';
 import { decodeText } from '../../codec/text/typed-text.ts';
 import { type ClusterKey, clusterKeyOf } from '../node/transport/tls.ts';
 import { hasData, readLastStart } from './last-start.ts';

@@ -1,5 +1,6 @@
-// A tracker that is started without arguments: the first one of a cluster of its own, at the address under which other computers reach
-// this one. Its tracker file and key are made at the first start, and are what other trackers need to join it later.
+// A tracker that is started without arguments: the first one of a cluster of its own, at the address under which other
+// computers reach this one. Its tracker file and key are made at the first start, and are what other trackers need to
+// join it later.
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createServer, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -40,7 +41,10 @@ export async function foundOwnCluster({
   writeOwnInfo(trackerInfoFile, [address], fingerprintsOfPem(readKeyFile(clusterKey)!)[0]!, process.env);
 }
 
-/** Writes the tracker's file, and the one that this user's daemons read. @param addresses this tracker's comes first. */
+/**
+ * Writes the tracker's file, and the one that this user's daemons read.
+ * @param addresses this tracker's comes first.
+ */
 export function writeOwnInfo(
   path: string,
   addresses: readonly Address[],

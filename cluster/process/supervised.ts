@@ -4,7 +4,7 @@
 import { isLoopback, isWildcard } from '../../codec/auth/tracker-info.ts';
 import { TUNNEL_VARIABLE } from '../../codec/control/supervision.ts';
 import type { Address } from '../../codec/ids.ts';
-import { requestFromSupervisor, reportToSupervisor } from '../../codec/service/supervised.ts';
+import { reportToSupervisor, requestFromSupervisor } from '../../codec/service/supervised.ts';
 import { ownServerDir } from '../../codec/system/base/default-paths.ts';
 import { ServerHealth } from '../node/server/server-health.ts';
 import type { TrackerConfig } from '../node/tracker.ts';

@@ -23,9 +23,10 @@ export function readTrackerInfo(path: string, shown: string): TrackerInfo {
 }
 
 /**
- * Appends the trackers that the file lacks. A tracker without data founds a cluster of all that its file names, so a file that names too
- * few would let it found a second one.
- * @param roster every tracker that the cluster has had, by number. Removed ones keep their line, since the order gives the numbers.
+ * Appends the trackers that the file lacks. A tracker without data founds a cluster of all that its file names, so a
+ * file that names too few would let it found a second one.
+ * @param roster every tracker that the cluster has had, by number. Removed ones keep their line, since the order gives
+ * the numbers.
  * @returns whether it appended anything, or a warning.
  */
 export function extendTrackerInfo(path: string, roster: readonly NumberedTracker[]): boolean | string {

@@ -1,6 +1,6 @@
 /**
- * The log as the core sees it: the durable part through the driver's LogReader, the part that is not durable yet in memory,
- * with a bounded tail of durable entries in front of it, so that a million old entries cost nothing.
+ * The log as the core sees it: the durable part through the driver's LogReader, the part that is not durable yet in
+ * memory, with a bounded tail of durable entries in front of it, so that a million old entries cost nothing.
  *
  *      reader only        cache (memory)
  *     ├────────────────┼───────────────────────────────────┤
@@ -8,8 +8,8 @@
  *
  *     first <= cacheFirst <= stable+1,  commit <= last,  stable <= written <= last
  *
- * `written` is the end of what was handed out for writing, `stable` of what is known to be durable. Truncation moves both
- * back and starts a new epoch, so that a report about a write from before it changes nothing (scenario 15).
+ * `written` is the end of what was handed out for writing, `stable` of what is known to be durable. Truncation moves
+ * both back and starts a new epoch, so that a report about a write from before it changes nothing (scenario 15).
  */
 import { invariant } from './invariant.ts';
 import type { Entry, Index, LogReader, SnapshotMeta, Term } from './types.ts';
@@ -149,7 +149,10 @@ export class RaftLog {
   persisted(watermark: WriteWatermark): void {
     if (watermark.epoch !== this.#epoch) return;
     const term = this.term(watermark.index);
-    invariant(term === watermark.term, `write ended at ${watermark.index}@${watermark.term}, the log has term ${term} there`);
+    invariant(
+      term === watermark.term,
+      `write ended at ${watermark.index}@${watermark.term}, the log has term ${term} there`,
+    );
     this.stable = Math.max(this.stable, watermark.index);
     this.#trimCache();
   }

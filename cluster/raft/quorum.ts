@@ -1,5 +1,6 @@
 /**
- * Majority arithmetic over one set of voters. Pure functions, checked against brute force in test/cluster/raft/quorum.test.ts.
+ * Majority arithmetic over one set of voters. Pure functions, checked against brute force in
+ * test/cluster/raft/quorum.test.ts.
  */
 import type { NodeId } from './types.ts';
 

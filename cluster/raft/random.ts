@@ -1,6 +1,6 @@
 /**
- * Seeded pseudo-random numbers for election timeouts (mulberry32). Not for secrets. The same seed gives the same sequence,
- * which is what makes a simulated run repeatable.
+ * Seeded pseudo-random numbers for election timeouts (mulberry32). Not for secrets. The same seed gives the same
+ * sequence, which is what makes a simulated run repeatable.
  */
 export class Random {
   #state: number;

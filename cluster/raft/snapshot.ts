@@ -1,6 +1,6 @@
 /**
- * The leader's side of snapshots: when a member needs one, and what becomes of it. The bytes travel outside the core; while
- * they do, only that member waits, the log flows on to all others.
+ * The leader's side of snapshots: when a member needs one, and what becomes of it. The bytes travel outside the core;
+ * while they do, only that member waits, the log flows on to all others.
  */
 import { invariant } from './invariant.ts';
 import type { Progress } from './progress.ts';

@@ -1,6 +1,6 @@
 /**
- * The vocabulary of the consensus core: what a driver hands in (`Input`, `LogReader`, `InitialState`) and what it gets back
- * (`Output`). Owns shapes only. core.ts describes the loop that a driver must run.
+ * The vocabulary of the consensus core: what a driver hands in (`Input`, `LogReader`, `InitialState`) and what it gets
+ * back (`Output`). Owns shapes only. core.ts describes the loop that a driver must run.
  *
  * All indexes, terms, sizes and counts are safe non-negative integers; index 0 and term 0 stand for "before the log".
  */
@@ -161,7 +161,10 @@ export type Input =
   | { readonly type: 'unreachable'; readonly node: NodeId }
   /** The node is running but cannot send messages for now. It counts as active, and nothing is acknowledged. */
   | { readonly type: 'busy'; readonly node: NodeId }
-  /** full: no proposals, votes, campaigns or new entries; leadership is handed over as soon as someone can have it. The driver keeps unwritten writes, in order. */
+  /**
+   * full: no proposals, votes, campaigns or new entries; leadership is handed over as soon as someone can have it. The
+   * driver keeps unwritten writes, in order.
+   */
   | { readonly type: 'disk'; readonly state: 'ok' | 'full' }
   /** As if the election timeout had passed. For tests and for a node that knows it is alone. */
   | { readonly type: 'campaign' }
@@ -169,8 +172,8 @@ export type Input =
   | { readonly type: 'round_trip'; readonly ticks: number };
 
 /**
- * What must become durable, in one transaction, in this order: hardState, truncateFrom, snapshot, append. Writes are made
- * in the order of their ids and reported back by `persisted`.
+ * What must become durable, in one transaction, in this order: hardState, truncateFrom, snapshot, append. Writes are
+ * made in the order of their ids and reported back by `persisted`.
  */
 export interface Write {
   /** 1, 2, 3 … since start. */
@@ -237,8 +240,9 @@ export interface Output {
   /** Messages to send, in order, once every write so far is durable, including this output's. */
   readonly sendAfterDurable: readonly Message[];
   /**
-   * Stream that snapshot's bytes to `to`; there, when all are verified, this message is input. Then report `snapshot_sent`
-   * with `snapshot.index`. A newer snapshot may be sent in its place (with its own meta in the message), the term stays.
+   * Stream that snapshot's bytes to `to`; there, when all are verified, this message is input. Then report
+   * `snapshot_sent` with `snapshot.index`. A newer snapshot may be sent in its place (with its own meta in the
+   * message), the term stays.
    */
   readonly snapshotsToSend: readonly InstallSnapshot[];
   /** Newly committed and locally durable: lo..hi-1. Apply in order, then report `applied`. */

@@ -3,7 +3,7 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { verifyPass, readRelayFrame, writeRelayFrame } from '../../codec/auth/relay.ts';
+import { readRelayFrame, verifyPass, writeRelayFrame } from '../../codec/auth/relay.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';

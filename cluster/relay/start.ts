@@ -1,5 +1,5 @@
-// Starts a relay and offers it to the trackers: as a process of its own (`mt trackerd relay`), or inside a tracker (`--relay`),
-// where it also shares the tracker's port.
+// Starts a relay and offers it to the trackers: as a process of its own (`mt trackerd relay`), or inside a tracker
+// (`--relay`), where it also shares the tracker's port.
 import type { Logger } from 'pino';
 import { isWildcard } from '../../codec/auth/tracker-info.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';

@@ -6,7 +6,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { RULES_SINCE } from '../../codec/versions.ts';
 import { requireAccess } from './access/access.ts';
-import { admitRequest, forgetIdleClients, registerClient, recordReply } from './access/clients.ts';
+import { admitRequest, forgetIdleClients, recordReply, registerClient } from './access/clients.ts';
 import { findSession } from './access/guards.ts';
 import { type Rules, Transaction } from './access/transaction.ts';
 import { invariant } from './base/bytes.ts';
@@ -20,7 +20,7 @@ import { invitationRules } from './rules/accounts/invitations.ts';
 import { loginCodeRules } from './rules/accounts/login-codes.ts';
 import { secondFactorRules } from './rules/accounts/second-factor.ts';
 import { adminRules } from './rules/cluster/admin.ts';
-import { auditRules, retiringComputerName, recordAuditRows } from './rules/cluster/audit.ts';
+import { auditRules, recordAuditRows, retiringComputerName } from './rules/cluster/audit.ts';
 import { clusterRules } from './rules/cluster/cluster.ts';
 import { operatorRules } from './rules/cluster/console.ts';
 import { runJobs } from './rules/cluster/job-runner.ts';

@@ -10,7 +10,7 @@ import type { File } from './model/entry.ts';
 import type { Link } from './model/gateway-records.ts';
 import { addressOf } from './model/records.ts';
 import type { State } from './model/state.ts';
-import { type ServablePiecesOf, peerInfo } from './queries/queries.ts';
+import { peerInfo, type ServablePiecesOf } from './queries/queries.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';

@@ -1,4 +1,5 @@
-// Makes a state in an empty database, or loads the one that a database holds. Loading reads only the records that stay in memory.
+// Makes a state in an empty database, or loads the one that a database holds. Loading reads only the records that stay
+// in memory.
 
 import { RULES_VERSION } from '../../codec/versions.ts';
 import { UnknownCommandError } from './log/commands.ts';
@@ -6,7 +7,7 @@ import { FAILURE_KINDS } from './model/caller-records.ts';
 import { CONTENT_INDEX } from './model/content-index.ts';
 import { type Head, State } from './model/state.ts';
 import type { Database } from './storage/database.ts';
-import { RecordResolver, loadRow, RECORD_LOADERS } from './stored-records.ts';
+import { loadRow, RECORD_LOADERS, RecordResolver } from './stored-records.ts';
 
 export function createState(database: Database): State {
   const state = new State(database);

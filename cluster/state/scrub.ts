@@ -1,5 +1,6 @@
-// Verifies every stored row, a few at a time, while commands go on between two steps. Reading a row checks its checksum anyway; the scrub
-// finds the damage in rows that nobody reads, rows that are missing, and indexes that no longer lead to a row.
+// Verifies every stored row, a few at a time, while commands go on between two steps. Reading a row checks its checksum
+// anyway; the scrub finds the damage in rows that nobody reads, rows that are missing, and indexes that no longer lead
+// to a row.
 import type { State } from './model/state.ts';
 import type { Receipt } from './storage/table.ts';
 

@@ -1,21 +1,49 @@
-// Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
+// Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that
+// it names.
 
-import { linkMakersSchema, linkModeSchema, LINK_TRUST_SUSPENSIONS, LINK_ENTRY_SUSPENSIONS } from '../../codec/tracker/link-api.ts';
+import * as v from 'valibot';
+import {
+  LINK_ENTRY_SUSPENSIONS,
+  LINK_TRUST_SUSPENSIONS,
+  linkMakersSchema,
+  linkModeSchema,
+} from '../../codec/tracker/link-api.ts';
 import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rpc.ts';
 import { AppPassword } from './model/app-passwords.ts';
-import { Client, FAILURE_KINDS, StoredReply, FailureCounter } from './model/caller-records.ts';
+import { Client, FAILURE_KINDS, FailureCounter, StoredReply } from './model/caller-records.ts';
 import { oldGroupNumber } from './model/directories.ts';
 import { DisplayName } from './model/display-names.ts';
-import { GATEWAY_SESSION_KINDS, GatewayKeys, GatewayUrl, LastPurge, Link, LinkPolicy } from './model/gateway-records.ts';
+import {
+  GATEWAY_SESSION_KINDS,
+  GatewayKeys,
+  GatewayUrl,
+  LastPurge,
+  Link,
+  LinkPolicy,
+} from './model/gateway-records.ts';
 import { addJob, JOB_KINDS, Job } from './model/jobs.ts';
 import { addKeeper, Keeper } from './model/keepers.ts';
 import { Operator, SuspendedAccount } from './model/operators.ts';
 import { Policy } from './model/policy.ts';
-import { type Daemon, Device, Exclusion, Group, Invitation, Member, Redemption, Retirement, Session, TABLE, User, COUNTED_KINDS, JoinRequest } from './model/records.ts';
+import {
+  COUNTED_KINDS,
+  type Daemon,
+  Device,
+  Exclusion,
+  Group,
+  Invitation,
+  JoinRequest,
+  Member,
+  Redemption,
+  Retirement,
+  Session,
+  TABLE,
+  User,
+} from './model/records.ts';
 import { Authenticator, LoginCode } from './model/second-factors.ts';
 import type { State } from './model/state.ts';
 import { StoreAccount, StoreChoice } from './model/store-records.ts';
-import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot, DailyCheckpoint } from './model/tree-records.ts';
+import { DailyCheckpoint, Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
 import { addLock } from './rules/files/locks.ts';
 import { addSnapshot } from './rules/files/tree-snapshots.ts';
 import { addRetirement } from './rules/groups/computers.ts';
@@ -25,7 +53,6 @@ import type { StateRecord } from './storage/record-storage.ts';
 import { addDay } from './tree/expiry.ts';
 import { addFolder } from './tree/folders.ts';
 import { addTree } from './tree/tree.ts';
-import * as v from 'valibot';
 
 type Kind = 'text' | 'count' | 'flag';
 interface Values {
@@ -195,7 +222,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
       if (isByClusterKey !== undefined) session.proof = { isByClusterKey, authenticatorVersion, codeAt };
       if (kind !== '')
-        session.gateway = { kind: requireRecord(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
+        session.gateway = {
+          kind: requireRecord(GATEWAY_SESSION_KINDS.find((one) => one === kind)),
+          name,
+          endsAt,
+          isInherited,
+        };
       return added(session, (one) => resolver.state.addSession(one));
     },
     8,
@@ -213,7 +245,12 @@ export const RECORD_LOADERS: readonly Loader[] = [
     TABLE.failures,
     ['text', 'text', 'count', 'count', 'count'],
     ({ state }, [, name, key, count, lastAt, lastIndex]) => {
-      const failures = new FailureCounter(requireRecord(FAILURE_KINDS.find((kind) => kind === name)), key, lastAt, lastIndex);
+      const failures = new FailureCounter(
+        requireRecord(FAILURE_KINDS.find((kind) => kind === name)),
+        key,
+        lastAt,
+        lastIndex,
+      );
       return added(Object.assign(failures, { count }), (one) => state.addFailures(one));
     },
   ),
@@ -223,7 +260,10 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.invitation,
     ['text', 'text', 'text', 'text', 'count', 'count', 'flag', 'count', 'text'],
-    (resolver, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0, further = '']) => {
+    (
+      resolver,
+      [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false, expiresAt = 0, further = ''],
+    ) => {
       const into = group === '' ? null : resolver.group(group);
       const invitation = new Invitation(id, resolver.user(maker), into, secretHash, usesLeft, endsAt);
       if (further !== '') invitation.furtherGroups = further.split(' ').map((one) => resolver.group(one));
@@ -269,13 +309,15 @@ export const RECORD_LOADERS: readonly Loader[] = [
     added(new Exclusion(requireRecord(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
   ),
   loader(TABLE.redemption, ['text', 'text'], ({ state }, [, invitation, user]) =>
-    added(new Redemption(known(state.invitations.get(invitation)), user), (one) => state.addRedemption(one)),
+    added(new Redemption(requireRecord(state.invitations.get(invitation)), user), (one) => state.addRedemption(one)),
   ),
   loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (resolver, [, group, key, index, session]) =>
     added(new Retirement(resolver.group(group), key, index, session), (one) => addRetirement(resolver.state, one)),
   ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (resolver, [, group, user, fingerprint]) =>
-    added(new Keeper(resolver.group(group), resolver.daemon(user, fingerprint)), (one) => addKeeper(resolver.state, one)),
+    added(new Keeper(resolver.group(group), resolver.daemon(user, fingerprint)), (one) =>
+      addKeeper(resolver.state, one),
+    ),
   ),
   loader(
     TABLE.policy,
@@ -302,8 +344,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
       ),
     7,
   ),
-  loader(TABLE.treeSnapshot, ['text', 'text', 'count', 'text', 'count'], (resolver, [, group, name, revision, by, at]) =>
-    added(new TreeSnapshot(resolver.tree(group), name, revision, { by, at }), (one) => addSnapshot(resolver.state, one)),
+  loader(
+    TABLE.treeSnapshot,
+    ['text', 'text', 'count', 'text', 'count'],
+    (resolver, [, group, name, revision, by, at]) =>
+      added(new TreeSnapshot(resolver.tree(group), name, revision, { by, at }), (one) =>
+        addSnapshot(resolver.state, one),
+      ),
   ),
   loader(TABLE.ignoreRule, ['text', 'count', 'text'], (resolver, [, group, position, pattern]) =>
     added(new IgnoreRule(resolver.tree(group), position, pattern), (one) => addIgnoreRule(resolver.state, one)),
@@ -428,7 +475,8 @@ export const RECORD_LOADERS: readonly Loader[] = [
     added(new GatewayKeys(keys === '' ? [] : keys.split(' ')), (one) => state.gateway.setKeys(one)),
   ),
   loader(TABLE.displayName, ['text', 'text', 'text'], (resolver, [, kind, id, name]) => {
-    if (kind !== 'user' && kind !== 'group' && kind !== 'server') throw damageError('a display name of an unknown kind');
+    if (kind !== 'user' && kind !== 'group' && kind !== 'server')
+      throw damageError('a display name of an unknown kind');
     const of = kind === 'server' ? ({ kind } as const) : ({ kind, id: resolver[kind](id).id } as const);
     return added(new DisplayName(of, name), (one) => resolver.state.displayNames.add(one));
   }),

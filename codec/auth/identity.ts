@@ -1,5 +1,6 @@
-// Keys and certificates: the cluster key, the certificates of trackers, which it signs, and those of daemons, which sign themselves.
-// This file only computes; the programs read and write the key files. All keys are Ed25519, and all connections are TLS 1.3.
+// Keys and certificates: the cluster key, the certificates of trackers, which it signs, and those of daemons, which
+// sign themselves. This file only computes; the programs read and write the key files. All keys are Ed25519, and all
+// connections are TLS 1.3.
 import {
   createHash,
   createPrivateKey,

@@ -1,5 +1,5 @@
-// A link's secret, and what is derived from it: the hash that the trackers store, the key for which they sign the link's tickets, and the
-// link's addresses.
+// A link's secret, and what is derived from it: the hash that the trackers store, the key for which they sign the
+// link's tickets, and the link's addresses.
 import { createHash, createPrivateKey, type KeyObject, randomBytes } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
 import { MtError } from '../errors.ts';

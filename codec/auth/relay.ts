@@ -82,7 +82,11 @@ export function signPass(pass: RelayPass, clusterKey: KeyObject): Uint8Array<Arr
 }
 
 /** Returns a daemon's signed response to the relay's challenge. */
-export function signRelayChallenge(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
+export function signRelayChallenge(
+  pass: Uint8Array,
+  nonce: Uint8Array,
+  privateKey: KeyObject,
+): v.InferInput<typeof meetSchema> {
   const key = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const proof = sign(null, Buffer.concat([PROOF_DOMAIN, nonce, pass]), privateKey);
   return { pass: Uint8Array.from(pass), key: Uint8Array.from(key), proof: Uint8Array.from(proof) };

@@ -16,20 +16,28 @@ const SERVER_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const ACME_IDENTIFIER_OID = '1.3.6.1.5.5.7.1.31';
 const YEAR_MS = 365 * 24 * 3_600_000;
 
-/** A gateway's self-signed certificate, after its key, as PEM. Apple's browsers accept none that lasts over 825 days. */
+/**
+ * A gateway's self-signed certificate, after its key, as PEM. Apple's browsers accept none that lasts over 825 days.
+ */
 export async function makeServerCertificate(host: string, nowMs: number): Promise<string> {
   const x509 = await loadX509();
   return await selfSignedFor(host, nowMs, new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]));
 }
 
-/** The answer to a TLS-ALPN-01 challenge (RFC 8737 §3), after its key, as PEM. @param digest SHA-256 of the key authorization. */
+/**
+ * The answer to a TLS-ALPN-01 challenge (RFC 8737 §3), after its key, as PEM.
+ * @param digest SHA-256 of the key authorization.
+ */
 export async function makeChallengeCertificate(domain: string, digest: Uint8Array, nowMs: number): Promise<string> {
   const x509 = await loadX509();
   const octetString = Uint8Array.of(0x04, digest.length, ...digest);
   return await selfSignedFor(domain, nowMs, new x509.Extension(ACME_IDENTIFIER_OID, true, octetString));
 }
 
-/** A new key as PEM, and its request for a certificate (PKCS #10) as DER. The subject is empty, since it has room for only 64 characters. */
+/**
+ * A new key as PEM, and its request for a certificate (PKCS #10) as DER. The subject is empty, since it has room for
+ * only 64 characters.
+ */
 export async function makeCertificateRequest(domain: string): Promise<{ key: string; request: Uint8Array }> {
   const { keys, key } = await makeServerKeys();
   const x509 = await loadX509();

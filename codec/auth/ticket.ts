@@ -1,5 +1,6 @@
-// A ticket allows one user, at the daemon with one key, to fetch one file of a group, or one batch of contents, until a certain time. Any
-// tracker can sign one. A seeder checks it without a tracker, against the cluster's key and the TLS certificate of the connection.
+// A ticket allows one user, at the daemon with one key, to fetch one file of a group, or one batch of contents, until a
+// certain time. Any tracker can sign one. A seeder checks it without a tracker, against the cluster's key and the TLS
+// certificate of the connection.
 import { type KeyObject, sign, verify } from 'node:crypto';
 import * as v from 'valibot';
 import { MtError } from '../errors.ts';

@@ -1,5 +1,6 @@
-// Reads the tracker info file: the addresses of the trackers, and the key that they must have. It accepts IP and port on two lines, `ip
-// port`, `ip:port`, `[v6]:port` and host names; blank lines, # comments and titles such as `Tracker 1` are ignored.
+// Reads the tracker info file: the addresses of the trackers, and the key that they must have. It accepts IP and port
+// on two lines, `ip port`, `ip:port`, `[v6]:port` and host names; blank lines, # comments and titles such as `Tracker
+// 1` are ignored.
 import { isIPv4, isIPv6 } from 'node:net';
 import * as v from 'valibot';
 import { MtError } from '../errors.ts';

@@ -3,8 +3,9 @@
 'use strict';
 
 /**
- * Node tries the addresses of a name one after the other, and aborts each attempt but the last after this long. Its own 250 ms are less
- * than a round trip to a far tracker. This allows for one lost SYN, and leaves most of a dial's 5 s to the next address.
+ * Node tries the addresses of a name one after the other, and aborts each attempt but the last after this long. Its own
+ * 250 ms are less than a round trip to a far tracker. This allows for one lost SYN, and leaves most of a dial's 5 s to
+ * the next address.
  */
 var ADDRESS_ATTEMPT_MS_MAX = 2000;
 

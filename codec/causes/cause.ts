@@ -16,7 +16,10 @@ export type SelectText = (atTerminal: string, onPage?: string) => string;
 /** Formats a message, without a final full stop. Arguments are inserted verbatim, so a name is never reworded. */
 export type MessageTemplate<Name extends string> = (args: Readonly<Record<Name, string>>, select: SelectText) => string;
 
-/** Makes a command line from its first words, a file's name, and what follows the name. It quotes the name for one shell. */
+/**
+ * Makes a command line from its first words, a file's name, and what follows the name. It quotes the name for one
+ * shell.
+ */
 export type FileCommand = (start: string, name: string, more?: { operand?: string; flags?: string }) => string;
 
 export interface Cause<Name extends string = never> {

@@ -1,5 +1,5 @@
 // The causes for which a folder, or a path in it, does not sync.
-import { type Cause, problem, type Remedy, titled, type MessageTemplate } from './cause.ts';
+import { type Cause, type MessageTemplate, problem, type Remedy, titled } from './cause.ts';
 
 const FILES_STAY = 'The files stay on this computer, and no longer sync';
 const SYNC_ENDED = 'Syncing has ended, and the files stay on this computer.';

@@ -1,8 +1,11 @@
-// The warnings of `mt server`, by code, for pages and notifications. A title names no group and no path, since a lock screen may show it.
+// The warnings of `mt server`, by code, for pages and notifications. A title names no group and no path, since a lock
+// screen may show it.
 
 interface WarningKind {
   readonly title: string;
-  /** Advice about a choice that the operator may have made on purpose. It is announced once, and leaves the icon alone. */
+  /**
+   * Advice about a choice that the operator may have made on purpose. It is announced once, and leaves the icon alone.
+   */
   readonly isPolicy?: true;
 }
 

@@ -2,6 +2,7 @@
 // cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
 // forwards actions to the leader (tracker-channel.ts).
 
+import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, passwordSchema, sha256Schema } from '../ids.ts';
 import { PAGE_ITEMS_MAX } from '../limits.ts';
@@ -9,10 +10,9 @@ import { auditDaysSchema } from '../tracker/audit-rpc.ts';
 import { gatewayUrlSchema } from '../tracker/link-api.ts';
 import { removalPlanSchema, suspensionPlanSchema } from '../tracker/operator-rpc.ts';
 import { addingEntries, invitationEffectsSchema, namingEntries, optionalName } from '../tracker/people-api.ts';
-import { storeCopiesSchema, groupStoreStatusSchema } from '../tracker/store-api.ts';
+import { groupStoreStatusSchema, storeCopiesSchema } from '../tracker/store-api.ts';
 import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
-import * as v from 'valibot';
 
 /** The tracker number in the cluster admin's certificate. */
 export const ADMIN_NUMBER = 0;
@@ -195,7 +195,10 @@ export const adminApi = {
     }),
     result: v.strictObject({ user_id: idSchema }),
   },
-  admit_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({ stored: groupStoreStatusSchema }) },
+  admit_group: {
+    params: v.strictObject({ group_id: idSchema }),
+    result: v.strictObject({ stored: groupStoreStatusSchema }),
+  },
   retire_store: { params: v.strictObject({ force: v.boolean() }), result: storeCopiesSchema },
   /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
   offer_relay: {

@@ -188,7 +188,10 @@ export const channelApi = {
     params: v.strictObject({ index: countSchema }),
     result: v.strictObject({ hash: v.nullable(sha256Schema) }),
   },
-  /** From the leader: most voters had this hash at that index. A tracker with another hash must not go on with its state. */
+  /**
+   * From the leader: most voters had this hash at that index. A tracker with another hash must not go on with its
+   * state.
+   */
   majority_hash: { params: v.strictObject({ index: countSchema, hash: sha256Schema }), result: nothing },
 
   /** Returns the log rows starting at `from`, in order, to backfill missing history. Empty if they were deleted. */

@@ -1,5 +1,6 @@
-// A group as a read-only tree of files and directories: what `mt cat`, the WebDAV server and previews read. The daemon implements it
-// (daemon/transfers/reader/group-tree.ts), and `mt` reaches that over the control socket (cli/read/remote-tree.ts).
+// A group as a read-only tree of files and directories: what `mt cat`, the WebDAV server and previews read. The daemon
+// implements it (daemon/transfers/reader/group-tree.ts), and `mt` reaches that over the control socket
+// (cli/read/remote-tree.ts).
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { MtError } from '../errors.ts';
@@ -65,7 +66,8 @@ export interface FileTree {
   list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage>;
   /**
    * Sends verified bytes to the sink, in order. If access ends, it fails without waiting for the sink.
-   * @throws MtError NO_SEEDERS, DISK_FULL, `contentGoneError`, or the trackers' refusal; the signal's reason; what the sink throws.
+   * @throws MtError NO_SEEDERS, DISK_FULL, `contentGoneError`, or the trackers' refusal; the signal's reason; what the
+   * sink throws.
    */
   read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
 }

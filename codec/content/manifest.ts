@@ -6,8 +6,9 @@
 //   │      │ u32 │        │u64          │20      │u32          │                              │
 //   └──────┴─────┴────────┴─────────────┴────────┴─────────────┴──────────────────────────────┘
 //
-// Version 2 is a directory's: u32 tree size between piece count and rows. Its content is the tree document (codec/content/tree.ts) of that
-// size, then the bytes of every file. A single file is always version 1, so that the same file has one manifest for ever.
+// Version 2 is a directory's: u32 tree size between piece count and rows. Its content is the tree document
+// (codec/content/tree.ts) of that size, then the bytes of every file. A single file is always version 1, so that the
+// same file has one manifest for ever.
 import { hash } from 'node:crypto';
 import { MtError } from '../errors.ts';
 import { PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN, TREE_BYTES_MAX, TREE_BYTES_MIN } from '../limits.ts';

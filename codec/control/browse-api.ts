@@ -18,8 +18,8 @@ import { change, pathSchema, read } from './control-method.ts';
 const entryRowSchema = v.strictObject({
   ...listedEntryEntries,
   /**
-   * `remote`: only in the group. `here` and `outdated`: this computer has the current or an earlier version, but does not sync it.
-   * A directory has the most urgent state of its descendants.
+   * `remote`: only in the group. `here` and `outdated`: this computer has the current or an earlier version, but does
+   * not sync it. A directory has the most urgent state of its descendants.
    */
   state: v.picklist(['synced', 'pending', 'conflict', 'problem', 'ignored', 'remote', 'here', 'outdated']),
   /** The problem, or the ignore rule. */
@@ -65,8 +65,13 @@ export const browseApi = {
   make_directory: change(entryFields),
   move_entry: change({ ...entryFields, to: pathTextSchema }),
   /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
-  add_entry: change({ ...entryFields, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
-  /** Moves `source` over a small file, unless the disk or the group has another version than the one with this SHA-1. */
+  add_entry: change(
+    { ...entryFields, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) },
+    placed,
+  ),
+  /**
+   * Moves `source` over a small file, unless the disk or the group has another version than the one with this SHA-1.
+   */
   replace_entry: change({ ...entryFields, source: pathSchema, expect_sha1: sha1TextSchema }),
   /**
    * Resolves the conflict whose copy is `path`. The losing file is archived; `both` gives the copy an ordinary name.

@@ -33,7 +33,10 @@ export const computerRowSchema = v.strictObject({
 });
 export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
 
-const computerFields = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
+const computerFields = {
+  group_id: v.nullable(idSchema),
+  computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)),
+};
 const onlyCopies = v.array(onlyCopySchema);
 /** The number of rows omitted from `only_copies`. A gateway lists only the first rows. */
 export const unnamed = v.optional(countSchema);

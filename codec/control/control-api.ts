@@ -2,25 +2,38 @@
 // them, but a command may call several, or none. Commands that the daemon only forwards to the trackers are declared in
 // logged-commands.ts. All paths are absolute here: `mt` resolves them against the user's working directory.
 
+import * as v from 'valibot';
 import { causeEntries, errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import { withOtp } from '../tracker/factor-rpc.ts';
 import { memberRoleSchema } from '../tracker/lock-api.ts';
 import { fileFields, groupFields, methodsOf, userCommands } from '../tracker/logged-commands.ts';
-import { additionSchema, invitationRowSchema, openedInvitationSchema, optionalName, invitationGroupFields } from '../tracker/people-api.ts';
+import {
+  additionSchema,
+  invitationGroupFields,
+  invitationRowSchema,
+  openedInvitationSchema,
+  optionalName,
+} from '../tracker/people-api.ts';
 import { seederSchema } from '../tracker/reach.ts';
-import { storeProblemSchema, groupStoreStatusSchema } from '../tracker/store-api.ts';
-import { dialVerdictSchema, passwordStatusSchema, removalsHoldSchema, trackerStatusSchema } from '../tracker/tracker-rpc.ts';
+import { groupStoreStatusSchema, storeProblemSchema } from '../tracker/store-api.ts';
+import {
+  dialVerdictSchema,
+  passwordStatusSchema,
+  removalsHoldSchema,
+  trackerStatusSchema,
+} from '../tracker/tracker-rpc.ts';
 import type { Api } from '../wire/rpc.ts';
 import { appPasswordApi, computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, timeoutField } from './control-method.ts';
-import { versionMethods, kindFields } from './control-versions.ts';
+import { kindFields, versionMethods } from './control-versions.ts';
 import { factorApi } from './factor-api.ts';
 import { folderApi } from './folder-api.ts';
-import { invitationEntries, createdInvitationSchema } from './invitation-api.ts';
+import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
 import { keepApi } from './keep-api.ts';
 import { leavingApi } from './leaving-api.ts';
 import { linkControl } from './link-control.ts';
+import { maintenanceApi } from './maintenance-api.ts';
 import { operatorApi } from './operator-api.ts';
 import { peopleControl } from './people-control.ts';
 import { previewApi } from './preview-api.ts';
@@ -30,8 +43,6 @@ import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import { spaceApi } from './space-api.ts';
 import { topFolderApi } from './top-folder-api.ts';
-import { maintenanceApi } from './maintenance-api.ts';
-import * as v from 'valibot';
 
 export const controlHelloSchema = v.strictObject({
   program: v.picklist(['mt', 'mt-peerd']),

@@ -1,5 +1,6 @@
-// The options of `mt gateway`. The gateway is a program of its own (daemon/gateway/), and `mt` describes it in its help, manual and
-// completion, so both read this table. Each option may also come from MT_GATEWAY_<NAME> or from mt-gateway.toml.
+// The options of `mt gateway`. The gateway is a program of its own (daemon/gateway/), and `mt` describes it in its
+// help, manual and completion, so both read this table. Each option may also come from MT_GATEWAY_<NAME> or from
+// mt-gateway.toml.
 
 export const GATEWAY_PORT_DEFAULT = 8443;
 export const GATEWAY_PEER_PORT_DEFAULT = 18_443;

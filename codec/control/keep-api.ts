@@ -19,7 +19,13 @@ export const keepApi = {
   /** Makes this daemon a keeper of the group. Repeating it changes the directory or the options. */
   keep: change(
     { ...groupFields, path: pathSchema, ...keeperOptions },
-    v.strictObject({ ...groupFields, directory: v.string(), ...keeperOptions, new_keep: v.boolean(), ...endedFolderField }),
+    v.strictObject({
+      ...groupFields,
+      directory: v.string(),
+      ...keeperOptions,
+      new_keep: v.boolean(),
+      ...endedFolderField,
+    }),
   ),
   show_kept: read(
     {},

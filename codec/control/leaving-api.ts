@@ -18,7 +18,10 @@ export const leavingApi = {
    * computer.
    */
   list_last_copies: read({ ...groupFields, user_id: v.nullable(idSchema) }, v.strictObject(onlyCopiesFields)),
-  remove_member: change({ ...groupFields, user_id: idSchema }, v.strictObject({ ...onlyCopiesFields, ...removedEntries })),
+  remove_member: change(
+    { ...groupFields, user_id: idSchema },
+    v.strictObject({ ...onlyCopiesFields, ...removedEntries }),
+  ),
   leave_group: change(groupFields, v.strictObject(onlyCopiesFields)),
   unsync: change(groupFields, v.strictObject({ ...groupFields, path: v.string(), ...onlyCopiesFields })),
   unkeep: change(groupFields, v.strictObject({ ...groupFields, directory: v.string(), ...onlyCopiesFields })),

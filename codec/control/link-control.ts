@@ -12,10 +12,16 @@ const disclosureEntries = {
   /** Files with a hidden or ignored name, or in such a directory. */
   hidden: v.array(pathTextSchema),
   hidden_count: countSchema,
-  /** Files of a fixed link that neither a keeper nor this computer's archive has, so that an edit may take them out of the link. */
+  /**
+   * Files of a fixed link that neither a keeper nor this computer's archive has, so that an edit may take them out of
+   * the link.
+   */
   unkept: v.array(pathTextSchema),
   unkept_count: countSchema,
-  /** Files that neither the server nor a keeper has, so that they need a member's computer to be on. Absent if there are none, and before protocol 7. */
+  /**
+   * Files that neither the server nor a keeper has, so that they need a member's computer to be on. Absent if there are
+   * none, and before protocol 7.
+   */
   unhosted: v.optional(v.array(pathTextSchema)),
   unhosted_count: v.optional(countSchema),
 };

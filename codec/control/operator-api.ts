@@ -8,15 +8,15 @@ import { healthSchema } from '../tracker/health.ts';
 import { linkIdSchema } from '../tracker/link-api.ts';
 import { grantedRoleSchema } from '../tracker/logged-commands.ts';
 import {
-  retirementPlanSchema,
   groupRowSchema,
   leavingPlanSchema,
   linkRowSchema,
-  substringFilterFields,
   personSchema,
   removalPlanSchema,
   resetEntries,
+  retirementPlanSchema,
   roleSchema,
+  substringFilterFields,
   suspensionPlanSchema,
 } from '../tracker/operator-rpc.ts';
 import { groupStoreStatusSchema } from '../tracker/store-api.ts';
@@ -24,7 +24,7 @@ import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
 import { auditEventSchema } from './audit-api.ts';
 import { COMPUTER_ID_LENGTH, computerRowSchema } from './computer-api.ts';
 import { change, read } from './control-method.ts';
-import { invitationEntries, createdInvitationSchema } from './invitation-api.ts';
+import { createdInvitationSchema, invitationEntries } from './invitation-api.ts';
 
 const userFields = { user_id: idSchema };
 /** Proceed even if a group is deleted, files are lost, or the server's personal daemon is logged out. */
@@ -79,11 +79,17 @@ export const operatorApi = {
     v.strictObject({ group_id: idSchema, stored: groupStoreStatusSchema }),
   ),
   operator_resume: change({ ...userFields, ...withOtp }, v.strictObject({ ...userFields, ...optionalLoginCodeFields })),
-  operator_remove: change({ ...userFields, successor: v.nullable(idSchema), ...planned, ...withOtp }, removalPlanSchema),
+  operator_remove: change(
+    { ...userFields, successor: v.nullable(idSchema), ...planned, ...withOtp },
+    removalPlanSchema,
+  ),
   /** Resets a password. Without `password`, it generates one and returns it. */
   operator_reset_password: change(
     { ...userFields, password: v.optional(passwordSchema), yes, ...withOtp },
     v.strictObject({ ...userFields, password: v.optional(v.string()), ...optionalLoginCodeFields, ...resetEntries }),
   ),
-  operator_reset_second_factor: change({ ...userFields, yes, ...withOtp }, v.strictObject({ ...userFields, ...loginCodeFields })),
+  operator_reset_second_factor: change(
+    { ...userFields, yes, ...withOtp },
+    v.strictObject({ ...userFields, ...loginCodeFields }),
+  ),
 };

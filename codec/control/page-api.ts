@@ -15,7 +15,9 @@ export const pageLoginSchema = v.strictObject({
   password: passwordSchema,
   ...withOtp,
   code: v.optional(codeSchema),
-  /** With `code`: a person has typed the password, so a new account needs one that passes codec/text/new-password.ts. */
+  /**
+   * With `code`: a person has typed the password, so a new account needs one that passes codec/text/new-password.ts.
+   */
   is_typed: v.optional(v.boolean()),
 });
 

@@ -1,6 +1,6 @@
 // The control API for reading the user's groups, colleagues and display names. Part of control-api.ts.
 import * as v from 'valibot';
-import { colleagueSchema, nameSubjectSchema, displayNameFields, ownGroupSchema } from '../tracker/people-api.ts';
+import { colleagueSchema, displayNameFields, nameSubjectSchema, ownGroupSchema } from '../tracker/people-api.ts';
 import { read } from './control-method.ts';
 
 export const peopleControl = {

@@ -25,7 +25,10 @@ export type FindingExample = v.InferOutput<typeof exampleSchema>;
 /** The local files of one kind and outcome. */
 const findingSchema = v.strictObject({
   kind: v.picklist(['equal', 'new', 'different', 'elsewhere', 'unchecked']),
-  /** What a first sync does. `follow`: they are old copies, so the group's later change applies. `withhold`: the user lacks the right. */
+  /**
+   * What a first sync does. `follow`: they are old copies, so the group's later change applies. `withhold`: the user
+   * lacks the right.
+   */
   outcome: v.picklist(['none', 'publish', 'follow', 'withhold', 'unknown']),
   files: countSchema,
   size: countSchema,
@@ -36,7 +39,10 @@ export type ComparisonFinding = v.InferOutput<typeof findingSchema>;
 
 const comparisonSchema = v.strictObject({
   findings: v.array(findingSchema),
-  /** False: a new or different file was not hashed, or the trackers do not list the past. So fewer files may be published. */
+  /**
+   * False: a new or different file was not hashed, or the trackers do not list the past. So fewer files may be
+   * published.
+   */
   is_exact: v.boolean(),
   /** The sync deletes copies of purged files, which the comparison cannot recognise. */
   has_purges: v.boolean(),

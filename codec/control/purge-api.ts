@@ -13,7 +13,10 @@ const purgedSchema = v.strictObject({
   kept: v.array(keptContentSchema),
   /** As in `preview_purge` of the trackers. */
   bundles: v.array(v.string()),
-  /** Computers that sync or keep the group and are offline, paused or missing their folder. They delete their copies later. */
+  /**
+   * Computers that sync or keep the group and are offline, paused or missing their folder. They delete their copies
+   * later.
+   */
   waiting: computers,
   /** Computers whose daemon is too old to purge. */
   older: computers,

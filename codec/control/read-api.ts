@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { fileNodeSchema, listCursorSchema, treeNodeSchema, treePageSchema } from '../content/file-tree.ts';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema } from '../ids.ts';
-import { groupFields, emptySchema } from '../tracker/logged-commands.ts';
+import { emptySchema, groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema } from '../tracker/rewind-rpc.ts';
 import { read } from './control-method.ts';
 

@@ -50,7 +50,10 @@ export const rewindApi = {
     },
     rewoundSchema,
   ),
-  /** Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing came back. */
+  /**
+   * Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing
+   * came back.
+   */
   restore_directory: change(
     { ...groupFields, path: pathTextSchema },
     v.strictObject({

@@ -1,4 +1,5 @@
-// What `mt server backup` stores beside the tracker's data. It travels through a pipe to `mt-trackerd backup` and from `restore`.
+// What `mt server backup` stores beside the tracker's data. It travels through a pipe to `mt-trackerd backup` and from
+// `restore`.
 import * as v from 'valibot';
 import { fingerprintSchema, idSchema } from '../ids.ts';
 

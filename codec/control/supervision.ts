@@ -32,7 +32,9 @@ export interface SupervisorRequests {
   /** From the tracker. */
   health: Health;
 }
-export type SupervisorResponse<Q extends keyof SupervisorRequests> = { readonly result: SupervisorRequests[Q] } | { readonly error: ErrorWire };
+export type SupervisorResponse<Q extends keyof SupervisorRequests> =
+  | { readonly result: SupervisorRequests[Q] }
+  | { readonly error: ErrorWire };
 
 export interface ProgramReport {
   readonly ready?: true;
@@ -66,7 +68,9 @@ export interface ProgramReport {
   readonly daemon_key?: string;
   /** A request to the supervisor. A program has at most one outstanding. */
   readonly question?: keyof SupervisorRequests;
-  /** From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store. */
+  /**
+   * From the store: why it is not logged in or has no top folder, as whole sentences; null once it is ready to store.
+   */
   readonly store_problem?: string | null;
   /** With it: why the store does not move to its new directory. */
   readonly store_refusal?: ErrorWire;

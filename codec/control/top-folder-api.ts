@@ -15,7 +15,9 @@ const waitingGroupSchema = v.strictObject({
   ...groupFields,
   size: countSchema,
   display_name: v.nullable(v.string()),
-  /** `stranger`: whoever added the user may edit none of the user's other groups. `error`: its folder could not be made. */
+  /**
+   * `stranger`: whoever added the user may edit none of the user's other groups. `error`: its folder could not be made.
+   */
   cause: v.picklist(['stranger', 'size', 'room', 'error']),
   /** null: the user joined the group, or was added with the cluster key. */
   added_by: v.nullable(idSchema),

@@ -1,4 +1,5 @@
-// The index of the downloads for members' computers. `npm run package` writes it, and a gateway serves it at /get/index.json.
+// The index of the downloads for members' computers. `npm run package` writes it, and a gateway serves it at
+// /get/index.json.
 import * as v from 'valibot';
 
 export const PACKAGE_INDEX_NAME = 'index.json';
@@ -7,7 +8,9 @@ export const PACKAGE_INDEX_NAME = 'index.json';
 export const PACKAGE_NAMES = {
   /** The installer. */
   windows: (version: string) => `mini-torrent-${version}-windows.exe`,
-  /** Contains mt.exe, which installs itself when it is opened. It is the download to offer if the installer is missing. */
+  /**
+   * Contains mt.exe, which installs itself when it is opened. It is the download to offer if the installer is missing.
+   */
   'windows-zip': () => 'mt-win-x64.zip',
   /** Contains the program LINUX_INSTALLER_NAME. An archive, because a browser saves no file as executable. */
   'linux-x64': (version: string) => `mini-torrent-${version}-linux-x64.tar.gz`,

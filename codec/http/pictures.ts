@@ -1,4 +1,5 @@
-// Which files get a thumbnail, and which directories are shown as a grid. Runs in Node and in browsers, so both pages and links agree.
+// Which files get a thumbnail, and which directories are shown as a grid. Runs in Node and in browsers, so both pages
+// and links agree.
 
 /** The largest picture that gets a thumbnail, since pictures are decoded from memory. */
 export const THUMBNAIL_SOURCE_BYTES_MAX = 32 * 1024 * 1024;

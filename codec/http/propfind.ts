@@ -89,7 +89,13 @@ export function wantsQuota(wanted: RequestedProperties): boolean {
 }
 
 /** Returns the `response` element for one node. @param href percent-encoded. */
-export function responseXml(node: TreeNode, href: string, wanted: RequestedProperties, locks?: Locks, quota?: Quota): string {
+export function responseXml(
+  node: TreeNode,
+  href: string,
+  wanted: RequestedProperties,
+  locks?: Locks,
+  quota?: Quota,
+): string {
   const names =
     typeof wanted === 'string'
       ? [...PROPERTIES.keys()]

@@ -1,9 +1,10 @@
-// The address of one version of what a link shows. It ends in the name to save it under, and never yields the bytes of another version,
-// so a client may resume it without a validator.
+// The address of one version of what a link shows. It ends in the name to save it under, and never yields the bytes of
+// another version, so a client may resume it without a validator.
 //
 //   /f/<secret>/<version>/<name of the link's top>[/<path>][.zip]
 //
-// A file's version is the start of its manifest hash. A directory's is `r` and a revision of the group, and it downloads as a ZIP archive.
+// A file's version is the start of its manifest hash. A directory's is `r` and a revision of the group, and it
+// downloads as a ZIP archive.
 
 const HASH_DIGITS = 24;
 

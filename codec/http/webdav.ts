@@ -1,7 +1,7 @@
 // The read methods of WebDAV (RFC 4918) over a `FileTree`. The caller listens, authenticates, authorises and limits
 // connections. The gateway adds the write methods (daemon/gateway/dav/).
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type FileTree, directoryPages, type TreeNode } from '../content/file-tree.ts';
+import { directoryPages, type FileTree, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';

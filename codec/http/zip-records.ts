@@ -1,9 +1,11 @@
 // The records of a ZIP archive (APPNOTE 6.3.10) whose content is not compressed.
 //
-//   for each entry: local header, blocks, data descriptor │ central directory │ ZIP64 end record and locator, if needed │ end record
+//   for each entry: local header, blocks, data descriptor │ central directory │ ZIP64 end record and locator, if needed
+//   │ end record
 //
-// A file's CRC is known only behind its bytes, in the descriptor. Streaming readers such as Java's accept a descriptor only after deflated
-// data, so the bytes are framed as stored deflate blocks (RFC 1951 §3.2.4), whose length is known too.
+// A file's CRC is known only behind its bytes, in the descriptor. Streaming readers such as Java's accept a descriptor
+// only after deflated data, so the bytes are framed as stored deflate blocks (RFC 1951 §3.2.4), whose length is known
+// too.
 import type { TreeNode } from '../content/file-tree.ts';
 
 const U16_MAX = 0xffff;

@@ -1,14 +1,14 @@
 // A directory of a `FileTree` as a ZIP archive (zip-records.ts), with a length that is known before its first byte.
 //
-// The tree is walked three times: to measure, to send the entries, and to send the central directory. So an archive takes four bytes of
-// memory for each file, its CRC. Libraries keep a whole record for each.
+// The tree is walked three times: to measure, to send the entries, and to send the central directory. So an archive
+// takes four bytes of memory for each file, its CRC. Libraries keep a whole record for each.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import {
   type ByteSink,
+  directoryPages,
   type FileNode,
   type FileTree,
-  directoryPages,
   type TreeNode,
   versionTagOf,
 } from '../content/file-tree.ts';
@@ -23,8 +23,8 @@ import {
   centralRecord,
   centralRecordSize,
   dataDescriptor,
-  entryEndOffset,
   endRecords,
+  entryEndOffset,
   localHeader,
   type ZipEntry,
 } from './zip-records.ts';

@@ -1,5 +1,5 @@
-// Reads the configuration file of a daemon (TOML): one table of options, spelled like the flags. An unknown option is refused, because
-// nobody would notice a misspelled limit otherwise.
+// Reads the configuration file of a daemon (TOML): one table of options, spelled like the flags. An unknown option is
+// refused, because nobody would notice a misspelled limit otherwise.
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, TomlError } from 'smol-toml';

@@ -4,13 +4,13 @@
 
 import { connect } from 'node:tls';
 import { withCause } from '../causes/causes.ts';
-import { MTU_DIAGNOSIS, MTU_ADVICE } from '../causes/unreached.ts';
+import { MTU_ADVICE, MTU_DIAGNOSIS } from '../causes/unreached.ts';
 import { MtError } from '../errors.ts';
 import { type Address, formatAddress } from '../ids.ts';
 
 const PROBE_TIMEOUT_MS = 2_000;
 
-export { MTU_DIAGNOSIS as LARGE_LOST, MTU_ADVICE as LARGE_LOST_ADVICE };
+export { MTU_ADVICE as LARGE_LOST_ADVICE, MTU_DIAGNOSIS as LARGE_LOST };
 
 /** Reports whether a handshake succeeds when all packets are small. Called after an ordinary handshake has failed. */
 export function respondsToSmallPackets({ host, port }: Address, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {

@@ -1,5 +1,5 @@
-// The log of a daemon on stderr: one JSON document a line for programs (a file, systemd, a container), sentences for a person at a terminal.
-// Each line is written before the call returns, so that a crash loses none.
+// The log of a daemon on stderr: one JSON document a line for programs (a file, systemd, a container), sentences for a
+// person at a terminal. Each line is written before the call returns, so that a crash loses none.
 import { type Logger, pino } from 'pino';
 import { MtError } from '../errors.ts';
 import { LogOutput, openStderr } from './log-output.ts';

@@ -1,5 +1,5 @@
-// Serves /metrics for Prometheus, /healthz (the process lives) and /readyz (it can serve) on a loopback port, if the user wants that.
-// Shows numbers only, never the name of a user, group or file.
+// Serves /metrics for Prometheus, /healthz (the process lives) and /readyz (it can serve) on a loopback port, if the
+// user wants that. Shows numbers only, never the name of a user, group or file.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
@@ -52,7 +52,11 @@ export function parsePort(name: string, text: string): number {
   throw new MtError('INVALID_ARGUMENT', `${name} takes a port from 0 to ${PORT_MAX}`, '0 means any free port.');
 }
 
-async function handleRequest({ registry, whyNotReady }: MonitorOptions, request: IncomingMessage, response: ServerResponse) {
+async function handleRequest(
+  { registry, whyNotReady }: MonitorOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+) {
   const respond = (status: number, text: string, type = 'text/plain; charset=utf-8') => {
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
     response.end(request.method === 'HEAD' ? undefined : text);

@@ -1,6 +1,6 @@
-// Finds the value of each option of a daemon: first the flags, then the environment, the last start, the configuration file, and the
-// default. It knows no option itself: each program lists its own in a table and reads the texts by the same rules, whatever their
-// source.
+// Finds the value of each option of a daemon: first the flags, then the environment, the last start, the configuration
+// file, and the default. It knows no option itself: each program lists its own in a table and reads the texts by the
+// same rules, whatever their source.
 import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';

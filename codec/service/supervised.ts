@@ -1,7 +1,12 @@
 // A program's side of codec/control/supervision.ts.
 import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
-import { type SupervisorResponse, type SupervisorRequests, type ProgramReport, SUPERVISED_VARIABLE } from '../control/supervision.ts';
+import {
+  type ProgramReport,
+  SUPERVISED_VARIABLE,
+  type SupervisorRequests,
+  type SupervisorResponse,
+} from '../control/supervision.ts';
 import { MtError } from '../errors.ts';
 
 export const IS_SUPERVISED = process.env[SUPERVISED_VARIABLE] === '1';
@@ -18,7 +23,9 @@ let responses: Interface | undefined;
  * Sends a request to this program's supervisor, and returns the result. Only one request may be outstanding.
  * @throws MtError the supervisor's error.
  */
-export async function requestFromSupervisor<Q extends keyof SupervisorRequests>(question: Q): Promise<SupervisorRequests[Q]> {
+export async function requestFromSupervisor<Q extends keyof SupervisorRequests>(
+  question: Q,
+): Promise<SupervisorRequests[Q]> {
   responses ??= createInterface({ input: process.stdin });
   reportToSupervisor({ question });
   const response = JSON.parse((await once(responses, 'line'))[0]) as SupervisorResponse<Q>;

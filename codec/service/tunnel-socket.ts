@@ -1,5 +1,6 @@
-// The private socket from the gateway of `mt server` to its tracker. A connection begins with the visitor's IP address, padded with spaces
-// to HEADER_SIZE, and goes on as one to the tracker's TCP port does. Only the server's user can open it.
+// The private socket from the gateway of `mt server` to its tracker. A connection begins with the visitor's IP address,
+// padded with spaces to HEADER_SIZE, and goes on as one to the tracker's TCP port does. Only the server's user can open
+// it.
 import { once } from 'node:events';
 import { openSync, rmSync } from 'node:fs';
 import { connect, isIP, type Server, type Socket } from 'node:net';
@@ -8,7 +9,7 @@ import { MtError } from '../errors.ts';
 import { getOrInsert } from '../maps.ts';
 import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, pathThroughFd } from '../system/files/open-files.ts';
 import { makePrivateDirectory } from '../system/files/private.ts';
-import { generatePipe, HAS_PIPES, writePipeFile, readPipeFile } from '../system/network/pipes.ts';
+import { generatePipe, HAS_PIPES, readPipeFile, writePipeFile } from '../system/network/pipes.ts';
 import { readExactly } from '../wire/read-exactly.ts';
 
 /** Not `*.sock`: those are supervisors' sockets. */

@@ -1,5 +1,5 @@
-// The characters that change the direction of writing (Unicode's Bidi_Control). A member can name a file so that "gpj.exe" is shown as
-// "exe.jpg", so none of them reaches a terminal or the page.
+// The characters that change the direction of writing (Unicode's Bidi_Control). A member can name a file so that
+// "gpj.exe" is shown as "exe.jpg", so none of them reaches a terminal or the page.
 
 const BIDI_CONTROL = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 

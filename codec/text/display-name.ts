@@ -15,7 +15,10 @@ const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/;
 /** Spaces, soft hyphens, fillers and zero-width characters. Joiners are needed inside Persian names and emoji. */
 const INVISIBLE = /^[\s\u00ad\u115f\u1160\u200b-\u200d\u2060-\u2064\u2800\u3164\uffa0]*$/;
 
-/** Why the text cannot be a display name, or null. The trackers apply this to log entries, so it must never get stricter. */
+/**
+ * Why the text cannot be a display name, or null. The trackers apply this to log entries, so it must never get
+ * stricter.
+ */
 export function displayNameProblem(name: string): string | null {
   if (INVISIBLE.test(name)) return 'A name cannot be empty';
   if ([...name].length > DISPLAY_NAME_LENGTH_MAX) return `A name has at most ${DISPLAY_NAME_LENGTH_MAX} characters`;

@@ -1,4 +1,5 @@
-// The rule for a new password that a person types into a page or a prompt. Scripts may set any password, and existing ones keep working.
+// The rule for a new password that a person types into a page or a prompt. Scripts may set any password, and existing
+// ones keep working.
 import { MtError } from '../errors.ts';
 
 const LENGTH_MIN = 8;

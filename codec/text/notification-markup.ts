@@ -1,5 +1,5 @@
-// On Linux a notification's body is markup, with links and images (Desktop Notifications Specification, "Markup"). It may contain
-// display names, which other people choose.
+// On Linux a notification's body is markup, with links and images (Desktop Notifications Specification, "Markup"). It
+// may contain display names, which other people choose.
 
 export function escapeForNotification(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');

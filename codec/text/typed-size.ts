@@ -1,5 +1,5 @@
-// Reads quantities as people type them, in all programs: `64K`, `1.5GiB`, `1,5 GB`, `2M/s`, `100Mbit`, `10.000` files, `0,5` days. Units
-// of bytes are powers of 1024. Units of bits are powers of 1000, as in the speed of a line.
+// Reads quantities as people type them, in all programs: `64K`, `1.5GiB`, `1,5 GB`, `2M/s`, `100Mbit`, `10.000` files,
+// `0,5` days. Units of bytes are powers of 1024. Units of bits are powers of 1000, as in the speed of a line.
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { DAY_MS } from '../time.ts';

@@ -1,6 +1,7 @@
-// Decodes text that people saved or piped, in all programs: UTF-8, UTF-16 and UTF-32 with a byte order mark, UTF-16 without one, and
-// Windows-1252 for what is none of these. Windows PowerShell 5 writes UTF-16 with `>`, UTF-8 with a mark with `-Encoding utf8`, and the
-// ANSI code page with Set-Content. Decoding never fails: whoever parses the text reports what is wrong with it.
+// Decodes text that people saved or piped, in all programs: UTF-8, UTF-16 and UTF-32 with a byte order mark, UTF-16
+// without one, and Windows-1252 for what is none of these. Windows PowerShell 5 writes UTF-16 with `>`, UTF-8 with a
+// mark with `-Encoding utf8`, and the ANSI code page with Set-Content. Decoding never fails: whoever parses the text
+// reports what is wrong with it.
 import { isUtf8 } from 'node:buffer';
 import { warnOnStderr } from './warning.ts';
 
@@ -12,7 +13,10 @@ interface Encoding {
 
 /** The size of the longest byte order mark. */
 const BOM_SIZE_MAX = 4;
-/** Text has no byte below a tab, but in UTF-16 that is the high byte of every Latin, Greek, Cyrillic, Hebrew and Arabic letter. */
+/**
+ * Text has no byte below a tab, but in UTF-16 that is the high byte of every Latin, Greek, Cyrillic, Hebrew and Arabic
+ * letter.
+ */
 const TAB = 0x09;
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;

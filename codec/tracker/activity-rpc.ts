@@ -1,5 +1,5 @@
-// The trackers' reads for the page's Home and History (protocol 8). Part of tracker-rpc.ts. Unlike `history`, they begin at the
-// newest event, and leave out fetches and purged files. Each call examines a bounded number of events.
+// The trackers' reads for the page's Home and History (protocol 8). Part of tracker-rpc.ts. Unlike `history`, they
+// begin at the newest event, and leave out fetches and purged files. Each call examines a bounded number of events.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';

@@ -13,7 +13,7 @@ import { RULES_SINCE } from '../versions.ts';
 import type { Api } from '../wire/rpc.ts';
 import { holderSchema, manifestSchema } from './gateway-rpc.ts';
 import { gatewayUrlSchema } from './link-api.ts';
-import { lockTtlSchema, lockRowSchema } from './lock-api.ts';
+import { lockRowSchema, lockTtlSchema } from './lock-api.ts';
 import { since } from './since.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
@@ -98,7 +98,10 @@ const pathFields = { path: groupPathSchema, expect: expectedSchema };
 
 export const appEditSchema = v.variant('op', [
   v.strictObject({ op: v.literal('mkdir'), path: groupPathSchema }),
-  /** A file at `to` gets a new version, if a file is moved and `to_expect` allows it. Anything else there is FILE_EXISTS. */
+  /**
+   * A file at `to` gets a new version, if a file is moved and `to_expect` allows it. Anything else there is
+   * FILE_EXISTS.
+   */
   v.strictObject({ op: v.literal('move'), ...pathFields, to: groupPathSchema, to_expect: expectedSchema }),
   /** As `remove_directory`, a large directory takes several. */
   v.strictObject({ op: v.literal('remove'), ...pathFields }),

@@ -1,5 +1,5 @@
-// The trackers' reads for a file manager (log rules 3). Part of file-reads.ts. Each call examines a bounded range of the group, so that
-// no search holds a tracker up: the caller passes `resume` as `from` until it is null.
+// The trackers' reads for a file manager (log rules 3). Part of file-reads.ts. Each call examines a bounded range of
+// the group, so that no search holds a tracker up: the caller passes `resume` as `from` until it is null.
 import * as v from 'valibot';
 import { entryQueryEntries, pathTextSchema } from '../entry-order.ts';
 import { countSchema, idSchema, tokenSchema } from '../ids.ts';
@@ -29,7 +29,9 @@ export const copyCountsSchema = v.strictObject({
   ...directoryTotalsSchema.entries,
   no_copy: v.strictObject(amountEntries),
   single_copy: v.strictObject(amountEntries),
-  /** The computers that have the single copies, those with most first. `name` is as in `list_computers`, and may be ''. */
+  /**
+   * The computers that have the single copies, those with most first. `name` is as in `list_computers`, and may be ''.
+   */
   single_holders: v.array(
     v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
   ),
@@ -116,7 +118,10 @@ export const browseReads = {
       resume: cursorSchema,
     }),
   },
-  /** Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads no file. */
+  /**
+   * Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads
+   * no file.
+   */
   directory_totals: {
     params: v.strictObject({ session: tokenSchema, group_id: idSchema, path: pathTextSchema }),
     result: copyCountsSchema,

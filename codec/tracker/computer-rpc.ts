@@ -1,4 +1,5 @@
-// The trackers' reads about computers. Part of tracker-rpc.ts; logged-commands.ts has `retire_computer` and `name_computer`.
+// The trackers' reads about computers. Part of tracker-rpc.ts; logged-commands.ts has `retire_computer` and
+// `name_computer`.
 
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
@@ -51,8 +52,8 @@ export const computerReads = {
     { files: v.array(onlyCopySchema) },
   ),
   /**
-   * Since protocol 6: the current files that only this computer has or, with `fingerprint` null, only the member's computers. A folder that
-   * is missing has no copy.
+   * Since protocol 6: the current files that only this computer has or, with `fingerprint` null, only the member's
+   * computers. A folder that is missing has no copy.
    */
   list_last_copies: listing(
     { group_id: idSchema, user_id: idSchema, fingerprint: v.nullable(fingerprintSchema) },

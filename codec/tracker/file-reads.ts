@@ -178,8 +178,8 @@ export const versionReads = {
     }),
   },
   /**
-   * A group's history, oldest first. `after` is the key of the last known event, even if `next` was null, or HISTORY_START. Without
-   * `after` and `file_name`, it begins at the latest HISTORY_LATEST_EVENTS.
+   * A group's history, oldest first. `after` is the key of the last known event, even if `next` was null, or
+   * HISTORY_START. Without `after` and `file_name`, it begins at the latest HISTORY_LATEST_EVENTS.
    */
   history: listing(
     { ...groupFields, file_name: v.nullable(fileNameSchema) },

@@ -78,7 +78,9 @@ const linkViewSchema = v.strictObject({
   revision: v.nullable(countSchema),
   /** The history has forgotten files of this fixed link, so listings lack them. Under log rules 4: it may have. */
   is_partial: v.boolean(),
-  /** Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it. */
+  /**
+   * Protocol 6: the revision of the latest purge that took files out of the link, also out of the revisions before it.
+   */
   purged: v.optional(countSchema),
   expires_at: countSchema,
   /** For an upload link: its remaining quota, and the settings that decide whether a name is ignored. */
@@ -207,8 +209,9 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: v.strictObject({ ...linkListEntries, next: v.nullable(linkIdSchema) }),
     },
     /**
-     * Since protocol 6, for members: what a link shows now, sorted by path, or would show if it were resumed. Pass `next` as `from` until it
-     * is null. `entry`: what is at the link's path; null if that is nothing that a link can show.
+     * Since protocol 6, for members: what a link shows now, sorted by path, or would show if it were resumed. Pass
+     * `next` as `from` until it is null. `entry`: what is at the link's path; null if that is nothing that a link can
+     * show.
      */
     list_linked_files: {
       params: v.strictObject({
@@ -224,7 +227,9 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         next: v.nullable(pathTextSchema),
       }),
     },
-    /** Since protocol 6, for members: the files that only gateways' spools have. Pass `next` as `from` until it is null. */
+    /**
+     * Since protocol 6, for members: the files that only gateways' spools have. Pass `next` as `from` until it is null.
+     */
     list_spooled: {
       params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(fileNameSchema) }),
       result: v.strictObject({ paths: v.array(pathTextSchema), next: v.nullable(fileNameSchema) }),
@@ -289,7 +294,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         gateway_url: v.nullable(gatewayUrlSchema),
         /** Since log rules 5: whether the cluster admin has recorded the caller's key. */
         is_key_known: v.optional(v.boolean()),
-        /** Since protocol 7, for a recorded key: the groups that some computer syncs or keeps. Absent if there are over SYNCED_GROUPS_MAX. */
+        /**
+         * Since protocol 7, for a recorded key: the groups that some computer syncs or keeps. Absent if there are over
+         * SYNCED_GROUPS_MAX.
+         */
         synced_groups: v.optional(v.array(idSchema)),
         /** Changes whenever content is purged in any group. */
         purge_index: countSchema,
@@ -306,7 +314,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     end_spool: { params: v.strictObject({ request, ...spoolPayloads.end_spool.entries }), result: nothing },
     /** Returns for a spool what `check_contents` and `locate_holders` return for a folder. */
     check_spooled: {
-      params: v.strictObject({ ...spoolFields, hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)) }),
+      params: v.strictObject({
+        ...spoolFields,
+        hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)),
+      }),
       result: v.strictObject({
         index: countSchema,
         contents: v.array(
@@ -346,7 +357,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       }),
       result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
     },
-    /** Since protocol 6: whether these links and browsers may still upload. The gateway drops the partial uploads of the others. */
+    /**
+     * Since protocol 6: whether these links and browsers may still upload. The gateway drops the partial uploads of the
+     * others.
+     */
     check_senders: {
       params: v.strictObject({ senders: v.pipe(v.array(senderSchema), v.maxLength(PAGE_ITEMS_MAX)) }),
       result: v.strictObject({ allowed: v.array(v.boolean()) }),

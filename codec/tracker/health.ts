@@ -1,4 +1,5 @@
-// The health of `mt server`, as its operators get it from the tracker. It is in no log, and has no address of an off-site repository.
+// The health of `mt server`, as its operators get it from the tracker. It is in no log, and has no address of an
+// off-site repository.
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 

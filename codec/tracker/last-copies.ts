@@ -1,5 +1,5 @@
-// The condition of `remove_member` and `leave_group`: the last copies that the caller has listed. The trackers refuse the command if the
-// member has others by now.
+// The condition of `remove_member` and `leave_group`: the last copies that the caller has listed. The trackers refuse
+// the command if the member has others by now.
 import * as v from 'valibot';
 import { countSchema } from '../ids.ts';
 

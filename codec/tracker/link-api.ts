@@ -10,7 +10,10 @@ import { since } from './since.ts';
 export const LINK_ID_LENGTH = 12;
 export const linkIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
 
-/** `fixed`: as it was when the link was made. `newest`: as it is when opened. `upload`: visitors add files, and see none. */
+/**
+ * `fixed`: as it was when the link was made. `newest`: as it is when opened. `upload`: visitors add files, and see
+ * none.
+ */
 export const linkModeSchema = v.picklist(['fixed', 'newest', 'upload']);
 export type LinkMode = v.InferOutput<typeof linkModeSchema>;
 

@@ -8,23 +8,38 @@
 //
 // Each command's handler has the same name, in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
 
+import * as v from 'valibot';
 import { invitationIdSchema } from '../auth/invitation.ts';
 import { groupPathSchema } from '../group-path.ts';
-import { addressSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, isValidFileName, sha256Schema, tokenSchema } from '../ids.ts';
+import {
+  addressSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  isValidFileName,
+  sha256Schema,
+  tokenSchema,
+} from '../ids.ts';
 import { INVITATION_TTL_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
 import { RULES_SINCE } from '../versions.ts';
 import type { Schema } from '../wire/rpc-types.ts';
 import { hashedCodeSchema } from './factor-rpc.ts';
 import { lastCopiesSchema } from './last-copies.ts';
 import { linkIdSchema, linkMakersSchema, newLinkEntries, suspendedLinksSchema } from './link-api.ts';
-import { lockRowSchema, pathFields, roleSchema, unlockedSchema, lockTtlSchema } from './lock-api.ts';
-import { addingEntries, displayNameSchema, furtherGroupsSchema, invitationEffectsSchema, namingEntries } from './people-api.ts';
+import { lockRowSchema, lockTtlSchema, pathFields, roleSchema, unlockedSchema } from './lock-api.ts';
+import {
+  addingEntries,
+  displayNameSchema,
+  furtherGroupsSchema,
+  invitationEffectsSchema,
+  namingEntries,
+} from './people-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import { since } from './since.ts';
-import { storeCopiesEntries, groupStoreStatusSchema } from './store-api.ts';
+import { groupStoreStatusSchema, storeCopiesEntries } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
-import * as v from 'valibot';
 
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
@@ -38,7 +53,10 @@ const lastCopies = { last_copies: since(5, v.optional(lastCopiesSchema)) };
 
 /** Since rules 6: the removed member's account is in no group now. */
 const lastGroup = { was_last_group: v.optional(v.boolean()) };
-/** Since rules 7: the person's other groups that the caller manages, where nothing has changed. Absent if there are none. */
+/**
+ * Since rules 7: the person's other groups that the caller manages, where nothing has changed. Absent if there are
+ * none.
+ */
 export const stillIn = { still_in: v.optional(v.array(idSchema)) };
 /** The result fields of `remove_member`. `ended_links` exists since rules 7, and is absent if there were none. */
 export const removedEntries = {
@@ -213,10 +231,7 @@ const daemonCommands = {
   /** Removes and then appends ignore rules; for the owner or an admin. An existing pattern moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
-  lock: command(
-    { ...pathFields, life_ms: lockTtlSchema, automatic: v.boolean() },
-    { result: lockRowSchema, since: 3 },
-  ),
+  lock: command({ ...pathFields, life_ms: lockTtlSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
   unlock: command({ ...pathFields, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
 };
 

@@ -1,6 +1,7 @@
 // The trackers' methods for operators: accounts with a role in the log, who run the server under their own session.
 // Part of tracker-rpc.ts. logged-commands.ts has the commands that go into the log as they came.
 
+import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { countSchema, fingerprintSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
@@ -9,10 +10,8 @@ import { hashedCodeSchema, otpSchema } from './factor-rpc.ts';
 import { listing } from './file-reads.ts';
 import { healthSchema } from './health.ts';
 import { linkIdSchema } from './link-api.ts';
-import { invitationEffectsSchema, displayNameFields } from './people-api.ts';
-import { storeProblemSchema, groupStoreStatusSchema } from './store-api.ts';
-import * as v from 'valibot';
-
+import { displayNameFields, invitationEffectsSchema } from './people-api.ts';
+import { groupStoreStatusSchema, storeProblemSchema } from './store-api.ts';
 
 /**
  * The caller's operator status. `app`: it has a trusted authenticator, without which the role shows only the server's

@@ -1,5 +1,5 @@
-// The trackers' reads for reading without syncing (protocol 5): one path or one directory, now or at an earlier revision, and the holders
-// of a content. Part of tracker-rpc.ts.
+// The trackers' reads for reading without syncing (protocol 5): one path or one directory, now or at an earlier
+// revision, and the holders of a content. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';

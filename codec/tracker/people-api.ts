@@ -78,7 +78,7 @@ export type OpenedInvitation = v.InferOutput<typeof openedInvitationSchema>;
 
 export const invitationRowSchema = v.strictObject({
   invitation_id: invitationIdSchema,
-  ...ofGroups,
+  ...invitationGroupFields,
   /** Its author. */
   user_id: idSchema,
   /** Protocol 8: whoever joins with it becomes a reader. */

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { tokenSchema } from '../ids.ts';
 import { listing } from './file-reads.ts';
 import { emptySchema } from './logged-commands.ts';
-import { colleagueSchema, nameSubjectSchema, displayNameFields, ownGroupSchema } from './people-api.ts';
+import { colleagueSchema, displayNameFields, nameSubjectSchema, ownGroupSchema } from './people-api.ts';
 
 export const peopleReads = {
   /**

@@ -1,4 +1,5 @@
-// Purging, between a daemon and the trackers (log rules 4). Part of tracker-rpc.ts; logged-commands.ts has the command `purge`.
+// Purging, between a daemon and the trackers (log rules 4). Part of tracker-rpc.ts; logged-commands.ts has the command
+// `purge`.
 import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
@@ -29,9 +30,15 @@ const verdictSchema = v.strictObject({
   purged: v.boolean(),
   /** The content was purged from this path. Only a user's action publishes it there again. */
   at_path: v.boolean(),
-  /** For a content that the trackers do not know: the Unix ms of the latest purge of its file, which may have moved with a directory. Else 0. */
+  /**
+   * For a content that the trackers do not know: the Unix ms of the latest purge of its file, which may have moved with
+   * a directory. Else 0.
+   */
   path_purged_at: countSchema,
-  /** Only with `by_mark`, for a content that the trackers do not know: a purged bundle or file had the path of a directory above. */
+  /**
+   * Only with `by_mark`, for a content that the trackers do not know: a purged bundle or file had the path of a
+   * directory above.
+   */
   in_bundle: v.optional(v.literal(true)),
 });
 export type PurgeVerdict = v.InferOutput<typeof verdictSchema>;
@@ -56,8 +63,9 @@ export const purgeReads = {
       group_id: idSchema,
       items: v.pipe(v.array(itemSchema), v.maxLength(PURGE_CHECKS_MAX)),
       /**
-       * Since PROTOCOL_SINCE.pathDetails. `purged` is also true if a purged content is known only by a prefix of its hash, as a file of a bundle is, and
-       * this one has that prefix. That is enough to withhold a file, but not to delete it.
+       * Since PROTOCOL_SINCE.pathDetails. `purged` is also true if a purged content is known only by a prefix of its
+       * hash, as a file of a bundle is, and this one has that prefix. That is enough to withhold a file, but not to
+       * delete it.
        */
       by_mark: v.optional(v.literal(true)),
     }),

@@ -51,7 +51,9 @@ export function addressesOf({ address, reach }: PeerInfo): Address[] {
 export const meetingSchema = v.strictObject({
   /** The relay's own port. */
   address: addressSchema,
-  /** The number of the tracker whose port the relay shares. A daemon that knows this field dials that tracker instead. */
+  /**
+   * The number of the tracker whose port the relay shares. A daemon that knows this field dials that tracker instead.
+   */
   tracker: v.optional(countSchema),
   pass: v.pipe(
     v.instance(Uint8Array),

@@ -19,12 +19,18 @@ export const momentSchema = v.union([
 export type Moment = v.InferOutput<typeof momentSchema>;
 
 const expected = { path: groupPathSchema, expect: countSchema };
-/** Makes `path` as it was at `revision`. `expect` is as in a commit. `from`: the entry has that name now, and moves back. */
+/**
+ * Makes `path` as it was at `revision`. `expect` is as in a commit. `from`: the entry has that name now, and moves
+ * back.
+ */
 export const revertSchema = v.strictObject({
   ...expected,
   revision: countSchema,
   from: v.nullable(v.strictObject(expected)),
-  /** `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be that directory. */
+  /**
+   * `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be
+   * that directory.
+   */
   entry: since(4, v.optional(countSchema)),
 });
 export type Revert = v.InferOutput<typeof revertSchema>;
@@ -48,8 +54,8 @@ const differenceSchema = v.strictObject({
   now: stateSchema,
   before: stateSchema,
   /**
-   * `thinned`: revert it, but to an older version than the exact one, which is forgotten. `unavailable`: no computer has the content.
-   * `overridden`: somebody else changed it later. `others`: only other users changed it.
+   * `thinned`: revert it, but to an older version than the exact one, which is forgotten. `unavailable`: no computer
+   * has the content. `overridden`: somebody else changed it later. `others`: only other users changed it.
    */
   verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
 });
@@ -111,7 +117,10 @@ export const rewindReads = {
       until: countSchema,
       by: v.nullable(idSchema),
       after: cursor,
-      /** The caller reverts by entry id. If `path` had another name at `revision`, it is compared with what had that name. */
+      /**
+       * The caller reverts by entry id. If `path` had another name at `revision`, it is compared with what had that
+       * name.
+       */
       by_entry: v.optional(v.boolean()),
     }),
     result: v.strictObject({ differences: v.array(differenceSchema), next: cursor }),

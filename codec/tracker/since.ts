@@ -1,5 +1,6 @@
-// Declares from which version of the log rules a command, a field or a value exists. The declaration is part of the schema, and changes
-// nothing in what the schema parses: the trackers read it before the log (cluster/state/log/gate.ts) and when they apply an entry.
+// Declares from which version of the log rules a command, a field or a value exists. The declaration is part of the
+// schema, and changes nothing in what the schema parses: the trackers read it before the log
+// (cluster/state/log/gate.ts) and when they apply an entry.
 import * as v from 'valibot';
 import { getOrInsert } from '../maps.ts';
 import type { Schema } from '../wire/rpc-types.ts';

@@ -11,8 +11,8 @@ export const groupStoreStatusSchema = v.picklist(['on', 'off', 'waiting']);
 export type GroupStoreStatus = v.InferOutput<typeof groupStoreStatusSchema>;
 
 /**
- * Why the store cannot serve all of a group with `stored: on`. `missing`: its directory is gone. `attention`: its folder
- * needs a person. `behind`: it lacks files, which it fetches while a computer that has them is online.
+ * Why the store cannot serve all of a group with `stored: on`. `missing`: its directory is gone. `attention`: its
+ * folder needs a person. `behind`: it lacks files, which it fetches while a computer that has them is online.
  */
 export const storeProblemSchema = v.picklist(['offline', 'missing', 'attention', 'behind']);
 export type StoreProblem = v.InferOutput<typeof storeProblemSchema>;

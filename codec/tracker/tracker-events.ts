@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { fileNamesSchema } from './file-reads.ts';
-import { fileFields, emptySchema } from './logged-commands.ts';
+import { emptySchema, fileFields } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 
 /** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */
@@ -55,8 +55,8 @@ export const eventMethods = {
       ),
       /**
        * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may
-       * be affected; list_contents has the details. Sent at most four times a second, and only before protocol 6: folders
-       * follow `watch_tree`.
+       * be affected; list_contents has the details. Sent at most four times a second, and only before protocol 6:
+       * folders follow `watch_tree`.
        */
       changed_groups: v.optional(
         v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),

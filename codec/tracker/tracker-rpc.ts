@@ -3,9 +3,28 @@
 // that was acknowledged before it. The TLS key identifies the calling daemon, and `session` the user who is logged in
 // there.
 
+import * as v from 'valibot';
 import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
-import { addressSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, ipAddressSchema, passwordSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
-import { HOST_LENGTH_MAX, MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHORTFALLS_MAX } from '../limits.ts';
+import {
+  addressSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  ipAddressSchema,
+  passwordSchema,
+  sha1Schema,
+  sha256Schema,
+  tokenSchema,
+} from '../ids.ts';
+import {
+  HOST_LENGTH_MAX,
+  MANIFEST_BYTES_MAX,
+  PAGE_ITEMS_MAX,
+  PARTIALS_MAX,
+  PIECE_COUNT_MAX,
+  SHORTFALLS_MAX,
+} from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
 import { activityReads } from './activity-rpc.ts';
 import { appMethods } from './app-rpc.ts';
@@ -16,19 +35,24 @@ import { factorMethods, hashedCodeSchema, withOtp } from './factor-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import { gatewayMethods } from './gateway-rpc.ts';
 import { lockRowSchema } from './lock-api.ts';
-import { fileFields, groupFields, loggedCommands, methodsOf, emptySchema } from './logged-commands.ts';
+import { emptySchema, fileFields, groupFields, loggedCommands, methodsOf } from './logged-commands.ts';
 import { operatorMethods } from './operator-rpc.ts';
 import { pathReads } from './path-rpc.ts';
-import { additionSchema, invitationRowSchema, openedInvitationSchema, optionalName, invitationGroupFields } from './people-api.ts';
+import {
+  additionSchema,
+  invitationGroupFields,
+  invitationRowSchema,
+  openedInvitationSchema,
+  optionalName,
+} from './people-api.ts';
 import { peopleReads } from './people-rpc.ts';
 import { proofReads } from './proof.ts';
 import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
-import { storeProblemSchema, groupStoreStatusSchema } from './store-api.ts';
+import { groupStoreStatusSchema, storeProblemSchema } from './store-api.ts';
 import { eventMethods, versionSelectorFields } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
-import * as v from 'valibot';
 
 /** A tracker's hello. One that has not joined a cluster yet has no cluster id. */
 export const trackerHelloSchema = v.strictObject({
@@ -130,7 +154,10 @@ export const trackerApi = {
     }),
     result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
   },
-  /** Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. It takes a login code too. */
+  /**
+   * Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. It takes a login
+   * code too.
+   */
   join: {
     params: v.strictObject({
       request: requestIdSchema,
@@ -342,7 +369,10 @@ export const trackerApi = {
       ...fileFields,
       user_id: idSchema,
       fingerprint: fingerprintSchema,
-      /** `corrupt`: pieces that did not match their hash; `protocol`: impossible messages; `stalls`: accepted and never sent. */
+      /**
+       * `corrupt`: pieces that did not match their hash; `protocol`: impossible messages; `stalls`: accepted and never
+       * sent.
+       */
       reason: v.picklist(['corrupt', 'protocol', 'stalls']),
     }),
     result: emptySchema,

@@ -29,7 +29,10 @@ const manifestSchema = v.pipe(
   v.instance(Uint8Array),
   v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
 );
-/** `expect`: the revision of the entry at `path` before this commit; 0 if there must be none, or an earlier step took it away. */
+/**
+ * `expect`: the revision of the entry at `path` before this commit; 0 if there must be none, or an earlier step took it
+ * away.
+ */
 const at = { path: groupPathSchema, expect: countSchema };
 /** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
 const into = { parent: since(4, v.optional(countSchema)) };
@@ -68,7 +71,10 @@ export const stepSchema = v.variant('op', [
      * flag is cleared.
      */
     edited: since(RULES_SINCE.stepPublisher, v.optional(sha256Schema)),
-    /** The content is no edit of the current version. It takes that version's place because no computer is known to have it. */
+    /**
+     * The content is no edit of the current version. It takes that version's place because no computer is known to have
+     * it.
+     */
     fallback: since(RULES_SINCE.stepPublisher, v.optional(v.literal(true))),
   }),
   /** Changes the attributes of a file without making a version. */
@@ -81,7 +87,10 @@ export const stepSchema = v.variant('op', [
     op: v.literal('mkdir'),
     ...at,
     ...into,
-    /** The deleted and edited members of the bundle that this directory succeeds. They join the pasts of their paths, which must be below it. */
+    /**
+     * The deleted and edited members of the bundle that this directory succeeds. They join the pasts of their paths,
+     * which must be below it.
+     */
     former: since(RULES_SINCE.stepPublisher, v.optional(batchOf(formerMemberSchema))),
     /**
      * What later steps will put into a directory that succeeds a bundle. The step is refused unless all of it fits in
@@ -150,7 +159,9 @@ export const folderStateSchema = v.picklist([
 ]);
 export type FolderState = v.InferOutput<typeof folderStateSchema>;
 
-/** A revision of one particular log. `at`: the Unix ms at which that log made it; 0 for a revision from before rules 4. */
+/**
+ * A revision of one particular log. `at`: the Unix ms at which that log made it; 0 for a revision from before rules 4.
+ */
 export const cursorSchema = v.strictObject({ revision: countSchema, at: countSchema });
 export type Cursor = v.InferOutput<typeof cursorSchema>;
 
@@ -197,11 +208,14 @@ export const commitEntries = {
    */
   release: batchOf(sha256Schema),
   /**
-   * The reason for `release` is not that the files are gone: a user's change has taken their place, and is ignored, held or still being
-   * written. No earlier version becomes current.
+   * The reason for `release` is not that the files are gone: a user's change has taken their place, and is ignored,
+   * held or still being written. No earlier version becomes current.
    */
   ignored: v.optional(v.literal(true)),
-  /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
+  /**
+   * As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current
+   * version.
+   */
   evict: batchOf(evictionSchema),
   /**
    * With a proof, only the daemons that an eviction names count. Each must still hold the content, and must have
@@ -253,7 +267,10 @@ export const commitResultSchema = v.variant('outcome', [
 ]);
 export type CommitResult = v.InferOutput<typeof commitResultSchema>;
 
-/** One row of the change feed: the present state of a path. Fields that do not apply to its kind are 0, '', false or null. */
+/**
+ * One row of the change feed: the present state of a path. Fields that do not apply to its kind are 0, '', false or
+ * null.
+ */
 export const changeSchema = v.strictObject({
   path: groupPathSchema,
   /** `bundle`: a directory that `upload_file` shared as one content. */
@@ -272,9 +289,15 @@ export const changeSchema = v.strictObject({
   executable: v.boolean(),
   target: targetSchema,
   publisher: v.pipe(v.string(), v.maxLength(64)),
-  /** Of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content. Since rules 5. */
+  /**
+   * Of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content.
+   * Since rules 5.
+   */
   fallback_to: v.optional(countSchema),
-  /** The file's earlier contents that were lost and not replaced, each as the first 12 hex digits of its hash. Since rules 5. */
+  /**
+   * The file's earlier contents that were lost and not replaced, each as the first 12 hex digits of its hash. Since
+   * rules 5.
+   */
   lost: v.optional(v.array(v.pipe(v.string(), v.length(12)))),
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
@@ -290,8 +313,8 @@ export const ignoreRulesSchema = v.pipe(
 );
 
 /**
- * Among a group's rules, this line makes the folder's .gitignore files count as rules. It is a comment in .gitignore syntax, so trackers
- * of 0.3.0 store it, and daemons of 0.3.0 skip it.
+ * Among a group's rules, this line makes the folder's .gitignore files count as rules. It is a comment in .gitignore
+ * syntax, so trackers of 0.3.0 store it, and daemons of 0.3.0 skip it.
  */
 export const GITIGNORE_DIRECTIVE = '#include .gitignore';
 
@@ -315,7 +338,10 @@ export const groupSettingsSchema = v.strictObject({
 });
 export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
 
-/** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
+/**
+ * Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's
+ * creation.
+ */
 export const historySinceSchema = v.optional(v.nullable(countSchema));
 
 const pastPositionSchema = v.strictObject({
@@ -327,9 +353,15 @@ const pastPositionSchema = v.strictObject({
 export type PastPosition = v.InferOutput<typeof pastPositionSchema>;
 
 const pastPageSchema = v.strictObject({
-  /** The directory that is now at `to` once had the last name of `from`, in the directory that is now the parent of `from`. */
+  /**
+   * The directory that is now at `to` once had the last name of `from`, in the directory that is now the parent of
+   * `from`.
+   */
   moves: batchOf(v.strictObject({ from: v.string(), to: v.string() })),
-  /** The contents that each path once had, as the first 12 hex digits of their hashes. Lost and purged ones are left out. */
+  /**
+   * The contents that each path once had, as the first 12 hex digits of their hashes. Lost and purged ones are left
+   * out.
+   */
   paths: batchOf(v.strictObject({ path: v.string(), marks: v.array(v.pipe(v.string(), v.length(12))) })),
   next: v.nullable(pastPositionSchema),
 });
@@ -347,7 +379,10 @@ export const treeReads = {
       ...groupFields,
       since: countSchema,
       after: v.nullable(v.string()),
-      /** Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a directory's entries. */
+      /**
+       * Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a
+       * directory's entries.
+       */
       whole_move: v.optional(v.boolean()),
       cursor: v.optional(cursorSchema),
     }),
@@ -363,7 +398,10 @@ export const treeReads = {
       purged: v.optional(countSchema),
       /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
       horizon: countSchema,
-      /** The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers have forgotten its folders and copies. */
+      /**
+       * The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers
+       * have forgotten its folders and copies.
+       */
       joined: countSchema,
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
@@ -388,7 +426,10 @@ export const treeReads = {
         v.strictObject({
           path: groupPathSchema,
           hash: v.nullable(sha256Schema),
-          /** A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past. Since protocol 5. */
+          /**
+           * A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past.
+           * Since protocol 5.
+           */
           listed_at: v.optional(countSchema),
           /**
            * In that log, the revision at which the caller's version began. No earlier version makes it past. Since

@@ -1,5 +1,6 @@
-// Packs many small byte strings into one message. Trackers send each other commands by the thousand in this form: a number, a tag, data
-// and sometimes an attachment. It is written by hand instead of in CBOR, because a cluster under load spends most of its time here.
+// Packs many small byte strings into one message. Trackers send each other commands by the thousand in this form: a
+// number, a tag, data and sometimes an attachment. It is written by hand instead of in CBOR, because a cluster under
+// load spends most of its time here.
 //
 //   count u32, then each:
 //   ┌──────────┬───────┬─────────────┬────────────────────────────────┬──────┬────────────┐

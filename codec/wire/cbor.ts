@@ -1,6 +1,6 @@
-// CBOR (RFC 8949) as this project uses it: plain maps with text keys, arrays, numbers, text, byte strings, booleans, null. The input is
-// scanned before cbor-x sees it: no tags, no indefinite lengths, no length beyond the bytes at hand, limited depth and number of items.
-// Input that passes is decoded and must then match a schema.
+// CBOR (RFC 8949) as this project uses it: plain maps with text keys, arrays, numbers, text, byte strings, booleans,
+// null. The input is scanned before cbor-x sees it: no tags, no indefinite lengths, no length beyond the bytes at hand,
+// limited depth and number of items. Input that passes is decoded and must then match a schema.
 import { Encoder } from 'cbor-x';
 import * as v from 'valibot';
 import { MtError } from '../errors.ts';
@@ -52,8 +52,8 @@ export function checkSchema<S extends v.GenericSchema>(value: unknown, schema: S
 }
 
 /**
- * Decodes the next item of a scanned document in which a text begins with U+FEFF. cbor-x keeps that character with its native addon and
- * drops it from long texts without, so two trackers would read one log entry differently.
+ * Decodes the next item of a scanned document in which a text begins with U+FEFF. cbor-x keeps that character with its
+ * native addon and drops it from long texts without, so two trackers would read one log entry differently.
  */
 function decodeItem(reader: { readonly bytes: Uint8Array; at: number }): unknown {
   const { bytes, at: start } = reader;

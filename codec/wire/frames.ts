@@ -5,7 +5,8 @@
 //   │ "MT" │ v1 │ T (u8) │ type, T │ size, u32 │ payload, size│
 //   └──────┴────┴────────┴─────────┴───────────┴──────────────┘
 //
-// T is the byte length of the type (ASCII, 1–24). The size is checked against the limit of its type before a byte is buffered.
+// T is the byte length of the type (ASCII, 1–24). The size is checked against the limit of its type before a byte is
+// buffered.
 import { MtError } from '../errors.ts';
 import { FRAME_TYPE_BYTES_MAX } from '../limits.ts';
 

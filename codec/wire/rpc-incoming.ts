@@ -4,8 +4,8 @@
 import { withCause } from '../causes/causes.ts';
 import { MtError, toMtError } from '../errors.ts';
 import {
-  RPC_RUNNING_MAX,
   RPC_IN_FLIGHT_MAX,
+  RPC_RUNNING_MAX,
   RPC_STREAMS_MAX,
   RPC_WAITING_BYTES_ALL_MAX,
   RPC_WAITING_BYTES_MAX,

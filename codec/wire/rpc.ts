@@ -219,7 +219,8 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     try {
       work();
     } catch (error) {
-      if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_ASSERTION') throw error; // our own bug, not the peer's fault
+      // our own bug, not the peer's fault
+      if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_ASSERTION') throw error;
       this.close(toMtError(error));
     }
   }

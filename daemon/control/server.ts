@@ -1,5 +1,5 @@
-// The control server: serves codec/control/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in this
-// directory. It never listens on TCP.
+// The control server: serves codec/control/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in
+// this directory. It never listens on TCP.
 
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from 'pino';

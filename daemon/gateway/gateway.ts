@@ -175,7 +175,10 @@ export async function startGateway(
     downloads,
     browsers,
     certificate: () => certificate,
-    announced: Promise.race([Promise.all([announcing, renewer?.firstAttempt]), sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
+    announced: Promise.race([
+      Promise.all([announcing, renewer?.firstAttempt]),
+      sleep(ANNOUNCE_MS_MAX, null, { ref: false }),
+    ]),
     reloadCertificate: () => {
       try {
         if (!args.tls) return;

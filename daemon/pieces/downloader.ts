@@ -29,7 +29,9 @@ const SUSPICIONS_MAX = 3;
 /** After this long, the arrived pieces of a run no longer wait for the rest. */
 const RUN_WAIT_MS = 50;
 const RUN_WAIT_MS_CPU_BOUND = 300;
-/** On a CPU-bound node, a piece may wait this long behind earlier runs. A second source would only add bytes to decrypt. */
+/**
+ * On a CPU-bound node, a piece may wait this long behind earlier runs. A second source would only add bytes to decrypt.
+ */
 const ENDGAME_DELAY_MS_CPU_BOUND = 2000;
 
 export class Downloader {
@@ -46,7 +48,10 @@ export class Downloader {
   private readonly verifying = new Map<number, Assembly>();
   /** Assemblies without a source, oldest first. */
   private readonly orphans = new Set<Assembly>();
-  /** Pieces that failed with several contributors: fetched from one source only, so that the next failure has one culprit. */
+  /**
+   * Pieces that failed with several contributors: fetched from one source only, so that the next failure has one
+   * culprit.
+   */
   private readonly soleSource = new Set<number>();
 
   constructor(core: TransferContext, orphansMax: number, firstPieces: number) {

@@ -93,7 +93,9 @@ interface GotMessage {
   readonly count?: number;
 }
 
-/** Receiver → uploader: stop sending an accepted piece, or do not start. Blocks under way are thrown away on arrival. */
+/**
+ * Receiver → uploader: stop sending an accepted piece, or do not start. Blocks under way are thrown away on arrival.
+ */
 interface CancelMessage {
   readonly type: 'cancel';
   readonly piece: number;

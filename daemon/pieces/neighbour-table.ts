@@ -80,7 +80,11 @@ export class NeighbourTable {
   }
 
   /** Records a new connection, and creates the neighbour if needed. No connection in this role may exist. */
-  onPeerConnected(id: NeighbourId, role: ConnectionRole, { userId, rttMs }: { userId: string; rttMs: number | null }): Neighbour {
+  onPeerConnected(
+    id: NeighbourId,
+    role: ConnectionRole,
+    { userId, rttMs }: { userId: string; rttMs: number | null },
+  ): Neighbour {
     const neighbour = this.neighbours.get(id) ?? newNeighbour(id, userId, this.mine.size);
     this.neighbours.set(id, neighbour);
     if (rttMs !== null) this.noteRtt(id, rttMs);

@@ -39,7 +39,10 @@ export class Source {
   readonly ahead = new Set<number>();
   /** Accepted pieces that are followed by another one of the same run. */
   readonly continued = new Set<number>();
-  /** The arrived part of a run, which is acknowledged and verified with the rest. Invariant: the next piece is in `accepted`. */
+  /**
+   * The arrived part of a run, which is acknowledged and verified with the rest. Invariant: the next piece is in
+   * `accepted`.
+   */
   arrived: { readonly piece: number; count: number; readonly sinceMs: number } | null = null;
   private byteAtMs: number;
   /** The longest silence so far while pieces were outstanding. Slow paths and packet loss cause some. */

@@ -2,8 +2,8 @@
  * The entry point of the transfer policy (README.md) for one file on one node. It validates events and dispatches them
  * to uploader.ts and downloader.ts, which make the decisions.
  *
- * Pure: no clock, no socket, no disk, no randomness of its own. The same events with the same random numbers give the same
- * actions, so a simulated swarm replays by its seed.
+ * Pure: no clock, no socket, no disk, no randomness of its own. The same events with the same random numbers give the
+ * same actions, so a simulated swarm replays by its seed.
  */
 import { Bitfield } from './bitfield.ts';
 import { TransferContext } from './core.ts';
@@ -238,7 +238,9 @@ export class Transfer implements TransferPolicy {
         return role === 'upload';
       default:
         if (!this.exists(message.piece) || !this.exists(message.piece + countOf(message) - 1)) return false;
-        return role === 'upload' ? this.onReceiverMessage(neighbour, message) : this.onUploaderMessage(neighbour, message);
+        return role === 'upload'
+          ? this.onReceiverMessage(neighbour, message)
+          : this.onUploaderMessage(neighbour, message);
     }
   }
 

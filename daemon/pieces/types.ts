@@ -4,8 +4,8 @@
  *     const transfer = new Transfer(options);
  *     for (const action of transfer.step(event, nowMs)) perform(action);
  *
- * The shell owns clocks, sockets, memory and disks; the policy owns every decision. One Transfer is one file on one node,
- * for downloading and for serving alike. `nowMs` is any monotonic clock in milliseconds and never runs backwards.
+ * The shell owns clocks, sockets, memory and disks; the policy owns every decision. One Transfer is one file on one
+ * node, for downloading and for serving alike. `nowMs` is any monotonic clock in milliseconds and never runs backwards.
  */
 import type { BlockRange, PieceMessage } from './messages.ts';
 import type { UserFileCounts } from './user-shares.ts';
@@ -29,7 +29,9 @@ export interface TransferOptions {
   readonly random: () => number;
   /** Counts the files that each user is downloading from this node. By default only this file counts. */
   readonly userFiles?: UserFileCounts;
-  /** Partly received pieces that may wait in memory for another source; beyond that the oldest is discarded. Default 8. */
+  /**
+   * Partly received pieces that may wait in memory for another source; beyond that the oldest is discarded. Default 8.
+   */
   readonly orphansMax?: number;
   /** This many leading pieces, a directory's tree document, are fetched before all others. Default 0. */
   readonly firstPieces?: number;
@@ -97,7 +99,10 @@ export type TransferEvent =
   | { readonly type: 'upload-sent'; readonly neighbour: NeighbourId; readonly piece: number; readonly count?: number }
   /** A job could not be read from disk: the policy withdraws the piece and no longer offers it. */
   | { readonly type: 'upload-failed'; readonly neighbour: NeighbourId; readonly piece: number }
-  /** This neighbour's socket is full while a job waits in it / takes data again. The shell goes on with the job by itself. */
+  /**
+   * This neighbour's socket is full while a job waits in it / takes data again. The shell goes on with the job by
+   * itself.
+   */
   | { readonly type: 'upload-blocked'; readonly neighbour: NeighbourId }
   | { readonly type: 'upload-writable'; readonly neighbour: NeighbourId }
   /** What this node can send in total: its limit, or what it measured. */
@@ -119,11 +124,14 @@ export type TransferAction =
       readonly message: PieceMessage;
     }
   /**
-   * Send this job's blocks after those of earlier jobs to the same neighbour, then report `upload-sent`. One job runs at a time, plus
-   * those whose socket is full.
+   * Send this job's blocks after those of earlier jobs to the same neighbour, then report `upload-sent`. One job runs
+   * at a time, plus those whose socket is full.
    */
   | ({ readonly type: 'upload' } & UploadJob)
-  /** Send no more blocks of this piece (a block half written is finished). No `upload-sent` is due for a job without other pieces. */
+  /**
+   * Send no more blocks of this piece (a block half written is finished). No `upload-sent` is due for a job without
+   * other pieces.
+   */
   | { readonly type: 'upload-stop'; readonly neighbour: NeighbourId; readonly piece: number }
   /**
    * Every block of the piece (or of `count` pieces) is in its slot: hash it, write it, and report `verified`,
@@ -139,7 +147,10 @@ export type TransferAction =
   /** Every piece is verified. Emitted once. */
   | { readonly type: 'complete' };
 
-/** `corrupt`: pieces that it alone sent did not match their hash; `protocol`: an impossible message; `stalls`: accepted and never sent. */
+/**
+ * `corrupt`: pieces that it alone sent did not match their hash; `protocol`: an impossible message; `stalls`: accepted
+ * and never sent.
+ */
 export type BanReason = 'corrupt' | 'protocol' | 'stalls';
 
 /** The byte range of a piece that a block header announces. */

@@ -8,13 +8,13 @@
  */
 import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 import type { TransferContext } from './core.ts';
-import { UplinkSpeed } from './uplink-speed.ts';
 import type { BlockRange } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
 import { Pacer } from './pacer.ts';
 import { RunLength } from './run-length.ts';
 import type { NeighbourId } from './types.ts';
+import { UplinkSpeed } from './uplink-speed.ts';
 import type { UserShares } from './user-shares.ts';
 
 /** The window on a path without latency: enough pieces to stay busy, few enough to choose late. */
@@ -55,7 +55,9 @@ const CAUTIOUS_MS = 1_000;
 const LAST_PIECES = 6;
 /** A receiver is unresponsive if a piece is in flight for longer than this, and for four times the usual time. */
 const UNRESPONSIVE_MS = 10_000;
-/** A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others. */
+/**
+ * A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others.
+ */
 const CLOGGED_MS = 500;
 /** Pacing is suspended for this long after a receiver joins late, so that its capacity can show. */
 const NEWCOMER_MS = 6_000;

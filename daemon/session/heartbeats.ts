@@ -39,7 +39,9 @@ export class Heartbeats {
   /** Whether the last heartbeat named a download or a shortfall, whose end the trackers must learn. */
   #hadPieces = false;
 
-  /** @param wait waits for the end of an interval. By default, heartbeats share their wake-ups with the other timers. */
+  /**
+   * @param wait waits for the end of an interval. By default, heartbeats share their wake-ups with the other timers.
+   */
   constructor(deps: HeartbeatDeps, wait: typeof nextTick = nextTick) {
     this.#deps = deps;
     this.#wait = wait;

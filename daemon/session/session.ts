@@ -5,8 +5,8 @@
 //                    │   ▲
 //     lease ran out  └───┘ resume (also after a restart)
 //
-// A cluster with another id than the one that accepted the session cannot end it: it may be a second one, founded by mistake. The daemon
-// is logged out while it talks to that cluster, and keeps the token.
+// A cluster with another id than the one that accepted the session cannot end it: it may be a second one, founded by
+// mistake. The daemon is logged out while it talks to that cluster, and keeps the token.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { withCause } from '../../codec/causes/causes.ts';
@@ -18,8 +18,8 @@ import { isDiskFull } from '../base/system/disk-error.ts';
 import type { DataPlaneEvents, Downloads } from '../network/flow/ports.ts';
 import type { TrackerClient } from '../network/trackers/client.ts';
 import type { Outbox } from '../network/trackers/outbox.ts';
-import type { SettingsTable, StoredSession } from '../storage/database/settings-table.ts';
 import type { Sqlite } from '../storage/database/database.ts';
+import type { SettingsTable, StoredSession } from '../storage/database/settings-table.ts';
 import type { DaemonReader } from '../transfers/reader/daemon-reader.ts';
 import { type AnnouncerDeps, announceShares, forgetRemovedShares } from '../transfers/shares/announcer.ts';
 import type { Shares } from '../transfers/shares/registry.ts';
@@ -300,7 +300,8 @@ export class Session {
         if (this.#loggedAddress !== formatAddress(localAddresses.main)) break;
         try {
           const presence = await this.#heartbeats.beat(epoch, signal);
-          // Two copies of a data directory would take the session from each other with every heartbeat. The one that started later keeps it.
+          // Two copies of a data directory would take the session from each other with every heartbeat. The one that
+          // started later keeps it.
           this.#deps.folders.setSuperseded(presence === 'superseded');
           if (presence === 'offline') break;
         } catch (error) {
@@ -405,7 +406,9 @@ export class Session {
       dataPlane.onFileRemoved(file);
     }
     for (const { group_id, file_name, version, manifest_hash } of event.changed_files ?? []) {
-      this.#tolerateDiskFull(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
+      this.#tolerateDiskFull(() =>
+        shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash),
+      );
     }
     // The snapshot lists all of the user's groups, so a missing one was left during the gap. That is confirmed before
     // anything is forgotten, since this tracker may lag. Files may have been removed too.

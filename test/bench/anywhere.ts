@@ -1,4 +1,5 @@
-// The README's server in each network of test/harness/internet.ts: a file goes from the server to a laptop whose downlink is limited.
+// The README's server in each network of test/harness/internet.ts: a file goes from the server to a laptop whose
+// downlink is limited.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CELLS, inCell, refusalOf, type Team } from '../harness/anywhere.ts';
@@ -39,7 +40,10 @@ export async function benchCells({ sizeBytes, bytesPerS, isChosen }: Plan): Prom
   if (isChosen('load')) await inCell(['rented', 'guest'], benchLoad)();
 }
 
-/** Through relay and tunnel: the server's memory with a slow receiver, then another member's commands while the relay has no limit. */
+/**
+ * Through relay and tunnel: the server's memory with a slow receiver, then another member's commands while the relay
+ * has no limit.
+ */
 async function benchLoad(team: Team): Promise<void> {
   const { server, desk, laptop, internet } = team;
   await share(team, 512 * MIB);

@@ -1,12 +1,16 @@
-// How fast three trackers on this machine are: real commands over the real encrypted protocol, durable on a majority. With --etcd the
-// same loads run in turn against etcd, where it is installed, and the table says the ratios: absolute figures are the machine's.
+// How fast three trackers on this machine are: real commands over the real encrypted protocol, durable on a majority.
+// With --etcd the same loads run in turn against etcd, where it is installed, and the table says the ratios: absolute
+// figures are the machine's.
 //
-//   npm run bench:cluster -- [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256] [--seconds 5]
-//                            [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000] [--release 0.4.0] [--profile DIR]
+//   npm run bench:cluster -- [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256]
+//   [--seconds 5]
+//                            [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000] [--release 0.4.0]
+//                            [--profile DIR]
 //
-// Says how often the term rose while a load ran (a false election), and what a slow run would be slow of: the slowest second, how
-// long the leader's commits took to be durable, how long its event loop stood still. --profile leaves a CPU profile of each tracker in DIR and shows
-// where its time went (test/bench/profile.ts); the figures of that run are slower.
+// Says how often the term rose while a load ran (a false election), and what a slow run would be slow of: the slowest
+// second, how long the leader's commits took to be durable, how long its event loop stood still. --profile leaves a CPU
+// profile of each tracker in DIR and shows where its time went (test/bench/profile.ts); the figures of that run are
+// slower.
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { type LoadResult, pause } from './closed-loop.ts';

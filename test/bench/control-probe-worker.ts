@@ -7,7 +7,9 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { ControlClient } from '../../cli/client/control-client.ts';
 import { pause } from './closed-loop.ts';
 
-/** Often enough for a 99th percentile of some hundred answers, rare enough to leave the cores to those who are measured. */
+/**
+ * Often enough for a 99th percentile of some hundred answers, rare enough to leave the cores to those who are measured.
+ */
 const PROBE_MS = 25;
 const CALL_MS_MAX = 10_000;
 /** Of this thread; the administrator alone may give it. */

@@ -1,6 +1,6 @@
-// Asks daemons something that they answer by themselves, again and again while they work, and keeps how long each answer took.
-// From a thread of its own, ahead of others where that is allowed: what is measured is the daemon, not how long the measuring
-// program, busy with starting a dozen commands, waits for a core.
+// Asks daemons something that they answer by themselves, again and again while they work, and keeps how long each
+// answer took. From a thread of its own, ahead of others where that is allowed: what is measured is the daemon, not how
+// long the measuring program, busy with starting a dozen commands, waits for a core.
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import type { Daemon } from '../harness/world.ts';

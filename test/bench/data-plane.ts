@@ -2,8 +2,9 @@
 //
 //   node test/bench/data-plane.ts [--size MIB] [--runs N] [--dir DIR] [--piece KIB]
 //
-// Prints MB/s (10^6 bytes) from the call to its answer, CPU seconds and peak memory of both sides. The programs are bundled as
-// for a release, so that memory and start are those of the real ones. What a tracker would say is told by the parent.
+// Prints MB/s (10^6 bytes) from the call to its answer, CPU seconds and peak memory of both sides. The programs are
+// bundled as for a release, so that memory and start are those of the real ones. What a tracker would say is told by
+// the parent.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { createHash, createPrivateKey, createPublicKey, randomFillSync } from 'node:crypto';

@@ -39,8 +39,8 @@ export function editSmallFile(content: Buffer): Buffer {
 }
 
 /**
- * The first half of saving a file as editors do: the new content is on the disk beside it. So no product is measured by the disk that
- * writes out the edit.
+ * The first half of saving a file as editors do: the new content is on the disk beside it. So no product is measured by
+ * the disk that writes out the edit.
  * @returns what is to be renamed to `path`.
  */
 export function writeBeside(path: string, content: Buffer): string {

@@ -1,5 +1,6 @@
-// etcd's gRPC calls over node:http2, with the few bytes of protobuf written by hand: a generic gRPC library would take more of the two
-// cores from the cluster under test. Knows Put, Range and Status, and of their answers what the benchmark needs.
+// etcd's gRPC calls over node:http2, with the few bytes of protobuf written by hand: a generic gRPC library would take
+// more of the two cores from the cluster under test. Knows Put, Range and Status, and of their answers what the
+// benchmark needs.
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 
 const VARINT = 0;

@@ -1,4 +1,5 @@
-// Three etcd of this machine on loopback with its defaults (fsync on, 100 ms heartbeats, 1 s elections), for a side-by-side run.
+// Three etcd of this machine on loopback with its defaults (fsync on, 100 ms heartbeats, 1 s elections), for a
+// side-by-side run.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';

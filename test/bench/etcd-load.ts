@@ -1,5 +1,5 @@
-// The load generator for etcd, as tracker-load.ts is the trackers': the same loop, the same number of connections to the leader.
-// Started with one JSON argument; prints one JSON line.
+// The load generator for etcd, as tracker-load.ts is the trackers': the same loop, the same number of connections to
+// the leader. Started with one JSON argument; prints one JSON line.
 import { randomBytes } from 'node:crypto';
 import { closedLoop, type LoopOptions } from './closed-loop.ts';
 import { dialEtcd, etcdCall, PUT, putRequest, RANGE, rangeRequest } from './etcd-client.ts';

@@ -1,9 +1,10 @@
-// What an ordinary day costs a firm: a server and two laptops with one large folder, a month's edits in its history, and a page open on one
-// laptop. Then the same for three Syncthing devices, if that is installed. Linux only.
+// What an ordinary day costs a firm: a server and two laptops with one large folder, a month's edits in its history,
+// and a page open on one laptop. Then the same for three Syncthing devices, if that is installed. Linux only.
 //
 //   npm run bench:firm -- [--files 100000] [--idle 60] [--settle 100] [--only ours|syncthing]
 //
-// The month's edits are made at once, since only their number matters. The second laptop has the files on its disk before it joins.
+// The month's edits are made at once, since only their number matters. The second laptop has the files on its disk
+// before it joins.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
@@ -180,7 +181,10 @@ async function measureRest(processes: Processes, senders: readonly number[]): Pr
   }
 }
 
-/** A process's own memory is anonymous. The rest is mostly its executable, of which a computer has one copy for all such processes. */
+/**
+ * A process's own memory is anonymous. The rest is mostly its executable, of which a computer has one copy for all such
+ * processes.
+ */
 function printMemory(processes: Processes, bareMiB: number | null): void {
   for (const [name, pid] of processes) {
     const own = ownMemoryMiB(pid);

@@ -1,5 +1,5 @@
-// A member's browser for gateway.ts: it lists a group over one TLS connection until its parent says stop, and answers with the times in ms.
-// It has a process of its own, so that the visitors' event loop is not part of what it measures.
+// A member's browser for gateway.ts: it lists a group over one TLS connection until its parent says stop, and answers
+// with the times in ms. It has a process of its own, so that the visitors' event loop is not part of what it measures.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';

@@ -1,6 +1,7 @@
-// npm run bench:home-page -- [--groups 20] [--files 100000]: how long the page's Home, its search and a History take for a member of
-// every group. The state is the real one, in an SQLite database in memory, and each answer is encoded, decoded and checked as on
-// the wire. The network, the browser and a cold disk are not included. It fails if a median of Home is above 300 ms.
+// npm run bench:home-page -- [--groups 20] [--files 100000]: how long the page's Home, its search and a History take
+// for a member of every group. The state is the real one, in an SQLite database in memory, and each answer is encoded,
+// decoded and checked as on the wire. The network, the browser and a cold disk are not included. It fails if a median
+// of Home is above 300 ms.
 import { parseArgs } from 'node:util';
 import type * as v from 'valibot';
 import { ActivityFeed } from '../../cli/render/activity-feed.ts';

@@ -1,4 +1,5 @@
-// What `mt offsite` costs beside bare restic, with a directory as the repository. It needs root, for a network namespace.
+// What `mt offsite` costs beside bare restic, with a directory as the repository. It needs root, for a network
+// namespace.
 //   npm run bench:offsite -- [--files 100000] [--mib 2048] [--restic PATH]
 // The files have 1 KiB each, and `--mib` more are in files of 16 MiB. CPU includes restic, and the daemon's scan.
 import { randomBytes } from 'node:crypto';
@@ -35,7 +36,10 @@ const ticksOf = (pid: number): number[] =>
     .slice(11, 15)
     .map(Number);
 
-/** @returns CPU seconds. The memory is the peak of our own new processes together, with shared pages counted in proportion. */
+/**
+ * @returns CPU seconds. The memory is the peak of our own new processes together, with shared pages counted in
+ * proportion.
+ */
 async function measure(name: string, computer: Computer, work: () => Promise<void>): Promise<number> {
   const running = computer.pids();
   const cpuSeconds = (): number =>

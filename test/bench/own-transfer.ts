@@ -1,5 +1,6 @@
-// One run of a transfer scenario through mini-torrent's real programs, as `download_file` or in a synced folder. The clock starts with a
-// request on an open control connection: like the other products, running daemons are told to begin, and no process is started.
+// One run of a transfer scenario through mini-torrent's real programs, as `download_file` or in a synced folder. The
+// clock starts with a request on an open control connection: like the other products, running daemons are told to
+// begin, and no process is started.
 import { existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ControlApi } from '../../codec/control/control-api.ts';
@@ -27,7 +28,9 @@ export interface OwnOptions {
   readonly profileDir: string;
   /** Whether the latency of the first daemon of each side is probed, which costs CPU that no other product pays. */
   readonly isLoopWatched: boolean;
-  /** Size of another file that these very daemons transfer before, untimed, as daemons do that live for weeks; 0: none. */
+  /**
+   * Size of another file that these very daemons transfer before, untimed, as daemons do that live for weeks; 0: none.
+   */
   readonly earlierMiB: number;
 }
 

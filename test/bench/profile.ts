@@ -1,5 +1,5 @@
-// Where the CPU time of profiled processes went: by part of the program, and by function. Reads what --cpu-prof leaves; the bundle's
-// source map says which source file a function came from.
+// Where the CPU time of profiled processes went: by part of the program, and by function. Reads what --cpu-prof leaves;
+// the bundle's source map says which source file a function came from.
 //
 //   node test/bench/profile.ts DIR
 import { existsSync, globSync, readFileSync } from 'node:fs';

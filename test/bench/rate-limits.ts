@@ -1,5 +1,6 @@
-// npm run bench:rates: how exact real daemons' rate limits are, how they are shared out, and what they must not hold up.
-// The target is 3 % over 5 s, on an idle machine. test/daemon/network/flow/limiter.test.ts checks the arithmetic with an injected clock.
+// npm run bench:rates: how exact real daemons' rate limits are, how they are shared out, and what they must not hold
+// up. The target is 3 % over 5 s, on an idle machine. test/daemon/network/flow/limiter.test.ts checks the arithmetic
+// with an injected clock.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodePeerFrame } from '../../codec/peer/peer-messages.ts';
@@ -14,7 +15,10 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 const WINDOW_MS = 5_000;
 const WINDOWS_MAX = 2;
-/** What one read of a socket may bring: so much a connection may be ahead when one looks, and pays for it before it reads on. */
+/**
+ * What one read of a socket may bring: so much a connection may be ahead when one looks, and pays for it before it
+ * reads on.
+ */
 const READ_BYTES = 64 * KiB;
 const test = suite('rate limits');
 
@@ -30,7 +34,10 @@ function isExact({ bytesPerS, limit, readers = 0 }: Window): boolean {
   return off <= 0.03 * limit;
 }
 
-/** A window that somebody else's work on this machine disturbs is no word about the limit: of two in a row, one must meet the target. */
+/**
+ * A window that somebody else's work on this machine disturbs is no word about the limit: of two in a row, one must
+ * meet the target.
+ */
 async function assertWindow<W>(
   what: string,
   measure: () => Promise<W>,
@@ -55,8 +62,8 @@ async function share(seeder: Daemon, name: string, size: number): Promise<void> 
 }
 
 /**
- * A seeder with an upload limit that changes on the way. First one daemon takes from it, then a user with five connections too: three
- * daemons for the same file, and two more files. Each user gets half.
+ * A seeder with an upload limit that changes on the way. First one daemon takes from it, then a user with five
+ * connections too: three daemons for the same file, and two more files. Each user gets half.
  */
 async function upwards(seeder: Daemon, modest: Daemon, greedy: readonly [Daemon, ...Daemon[]]): Promise<void> {
   // All are made at once: it holds up this process, and with it what the other scenes measure.

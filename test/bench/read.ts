@@ -1,5 +1,5 @@
-// npm run bench:read -- [--mib 1024] [--rounds 5] [--files 1000000] [--only cat,mount,crowd,list]: reading without syncing, by a member who has
-// no copy, between real programs on loopback.
+// npm run bench:read -- [--mib 1024] [--rounds 5] [--files 1000000] [--only cat,mount,crowd,list]: reading without
+// syncing, by a member who has no copy, between real programs on loopback.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

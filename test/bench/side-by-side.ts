@@ -1,5 +1,5 @@
-// Benchmarks that do the same with mini-torrent and with Syncthing, one after the other: two computers of each, the line between them, and
-// the table of what was measured.
+// Benchmarks that do the same with mini-torrent and with Syncthing, one after the other: two computers of each, the
+// line between them, and the table of what was measured.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// Loaded into a program with --import. On SIGUSR2 it prints the longest turn of the event loop since the last signal: in CPU time, which a
-// busy machine does not inflate, and in wall time, which includes waiting for the disk.
+// Loaded into a program with --import. On SIGUSR2 it prints the longest turn of the event loop since the last signal:
+// in CPU time, which a busy machine does not inflate, and in wall time, which includes waiting for the disk.
 import { isMainThread } from 'node:worker_threads';
 
 const EVERY_MS = 5;

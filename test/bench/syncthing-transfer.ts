@@ -1,4 +1,5 @@
-// Syncthing as a contender of bench:transfer. It also encrypts and checks SHA-256. The clock runs from resuming the downloaders' folders.
+// Syncthing as a contender of bench:transfer. It also encrypts and checks SHA-256. The clock runs from resuming the
+// downloaders' folders.
 import { spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

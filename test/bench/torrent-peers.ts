@@ -1,5 +1,6 @@
 // BitTorrent clients as contenders of bench:transfer: how each is started, and one run with any of them. All but
-// libtorrent-ssl are plaintext. They run without DHT and the like, each with the settings that make it fast on a local line.
+// libtorrent-ssl are plaintext. They run without DHT and the like, each with the settings that make it fast on a local
+// line.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

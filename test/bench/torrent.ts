@@ -1,5 +1,5 @@
-// As much BitTorrent as a benchmark needs: the metainfo of one file, and an HTTP tracker that names everybody to everybody.
-// BEP 3 (metainfo, tracker), BEP 23 (compact peers).
+// As much BitTorrent as a benchmark needs: the metainfo of one file, and an HTTP tracker that names everybody to
+// everybody. BEP 3 (metainfo, tracker), BEP 23 (compact peers).
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';

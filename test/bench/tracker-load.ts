@@ -1,5 +1,5 @@
-// The load generator of bench:cluster, a process of its own: callers over a few real encrypted connections to one tracker. Speaks
-// codec/ only, so that it takes as little of the machine from the trackers as it can.
+// The load generator of bench:cluster, a process of its own: callers over a few real encrypted connections to one
+// tracker. Speaks codec/ only, so that it takes as little of the machine from the trackers as it can.
 // Started with one JSON argument; prints one JSON line.
 import { createHash, randomBytes } from 'node:crypto';
 import { connect, type TLSSocket } from 'node:tls';

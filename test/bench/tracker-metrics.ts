@@ -1,5 +1,5 @@
-// What a tracker's own metrics say about a load: how many durable commits it took, how long they were, how long the event loop stood
-// still, what garbage collection cost. So that a slow run explains itself.
+// What a tracker's own metrics say about a load: how many durable commits it took, how long they were, how long the
+// event loop stood still, what garbage collection cost. So that a slow run explains itself.
 import { get } from 'node:http';
 
 type Samples = ReadonlyMap<string, number>;

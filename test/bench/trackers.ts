@@ -1,10 +1,11 @@
-// What a large group costs real trackers, beside release 0.3.0 in the same run. Figures are of one tracker: the leader, or the one that is
-// restarted. Linux only.
+// What a large group costs real trackers, beside release 0.3.0 in the same run. Figures are of one tracker: the leader,
+// or the one that is restarted. Linux only.
 //
-//   npm run bench:trackers -- [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3] [--seconds N] [--profile DIR]
+//   npm run bench:trackers -- [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3]
+//   [--seconds N] [--profile DIR]
 //
-// `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first sync early, and the
-// table says how many files it has reached.
+// `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first
+// sync early, and the table says how many files it has reached.
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -185,7 +186,10 @@ class Run {
     return revisions;
   }
 
-  /** A lower quota ends a history by the same steps as age does. It acts on a group when that next changes, so the large one is spared. */
+  /**
+   * A lower quota ends a history by the same steps as age does. It acts on a group when that next changes, so the large
+   * one is spared.
+   */
   async #expire(flat: Publisher, revisions: readonly number[]): Promise<void> {
     const versions = Math.min(EXPIRED_VERSIONS, this.#files);
     for (const [at, batch] of [...batchesOf(0, versions)].entries())

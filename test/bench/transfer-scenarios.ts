@@ -1,4 +1,5 @@
-// What bench:transfer measures of anybody who can move a file: the scenarios, the figures of one run, and what bounds them.
+// What bench:transfer measures of anybody who can move a file: the scenarios, the figures of one run, and what bounds
+// them.
 import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { sha1Of } from '../harness/files.ts';
@@ -36,7 +37,9 @@ export interface Payload {
   readonly dir: string;
 }
 
-/** One run: from the first command to the last leecher's end. Seconds, MiB; sums over the seeders and over the leechers. */
+/**
+ * One run: from the first command to the last leecher's end. Seconds, MiB; sums over the seeders and over the leechers.
+ */
 export interface Run {
   readonly seconds: number;
   /** Until every copy is flushed as well. */
@@ -55,7 +58,10 @@ export interface Contender {
   run(scenario: Scenario, payload: Payload): Promise<Run>;
 }
 
-/** Seconds that nobody can be faster than (Kumar and Ross 2006): the seeders' links, and all uploads together. 0: no limit. */
+/**
+ * Seconds that nobody can be faster than (Kumar and Ross 2006): the seeders' links, and all uploads together. 0: no
+ * limit.
+ */
 export function boundOf({ uploadLimit, seeders, leechers, sizeBytes }: Scenario): number {
   if (uploadLimit === 0) return 0;
   const alone = sizeBytes / (uploadLimit * seeders);
@@ -79,7 +85,9 @@ export interface Ready {
   readonly leecherPids: () => readonly number[];
   /** Tells every leecher to download. */
   readonly begin: () => Promise<unknown>;
-  /** Whether every leecher has verified the whole file, and has it under its final name. It must not ask the product. */
+  /**
+   * Whether every leecher has verified the whole file, and has it under its final name. It must not ask the product.
+   */
   readonly isDone: () => boolean;
   readonly copies: readonly string[];
   /** Further figures, taken when the clock has stopped. */

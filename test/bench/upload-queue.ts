@@ -1,4 +1,5 @@
-// Small files through the page's upload queue, beside plain PUTs from the same page, as many at once as the queue sends.
+// Small files through the page's upload queue, beside plain PUTs from the same page, as many at once as the queue
+// sends.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';

@@ -1,7 +1,7 @@
-// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours] [--release 0.3.0]
-// One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts: time ÷ the least that the
-// lines allow, and how often the seeder's line carried the file; medians. --release adds a column for that release.
-// Needs root, `ip` and a C compiler; nothing leaves the network it makes.
+// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours] [--release
+// 0.3.0] One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts:
+// time ÷ the least that the lines allow, and how often the seeder's line carried the file; medians. --release adds a
+// column for that release. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { WideNetwork } from '../harness/wide-network.ts';
@@ -22,8 +22,8 @@ const { values } = parseArgs({
 
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1)); // what was made goes at the exit
 /**
- * Five hosts at 10 MB/s take more than two cores. At a lower rate the file is smaller, and so are its pieces: as many of them as before
- * are under way for as long.
+ * Five hosts at 10 MB/s take more than two cores. At a lower rate the file is smaller, and so are its pieces: as many
+ * of them as before are under way for as long.
  */
 const rate = Number(values.rate);
 const line = {

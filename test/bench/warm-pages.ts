@@ -1,5 +1,6 @@
-// Keeps the pages that a transfer writes to warm. Some virtual machines return free pages to their host after 2 s, and the next write to
-// such a page costs three to five times more. So the pages are held in a reserve, and freed only as fast as the machine takes new ones.
+// Keeps the pages that a transfer writes to warm. Some virtual machines return free pages to their host after 2 s, and
+// the next write to such a page costs three to five times more. So the pages are held in a reserve, and freed only as
+// fast as the machine takes new ones.
 import { closeSync, ftruncateSync, openSync, readFileSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,4 +1,5 @@
-// `rclone sync` of small files into the gateway, beside the same into `rclone serve webdav`. Both use TLS and a password.
+// `rclone sync` of small files into the gateway, beside the same into `rclone serve webdav`. Both use TLS and a
+// password.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

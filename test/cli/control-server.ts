@@ -1,5 +1,5 @@
-// A daemon's control socket without a daemon: the real frames, RPC and schemas, answers that a test chooses, and a record of
-// every request. For tests of `mt` alone.
+// A daemon's control socket without a daemon: the real frames, RPC and schemas, answers that a test chooses, and a
+// record of every request. For tests of `mt` alone.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,10 @@ export interface RecordedCall {
 }
 
 const NO_PARAMS = {};
-/** Not recorded: commands ask where the folders are, whether their first word is a group, which links are suspended, and which uploads wait. */
+/**
+ * Not recorded: commands ask where the folders are, whether their first word is a group, which links are suspended, and
+ * which uploads wait.
+ */
 const BESIDES: ReadonlySet<string> = new Set(['list_folder_roots', 'list_locks', 'list_links', 'list_ignored_uploads']);
 
 const NO_FILES = { files: 0, size: 0 };

@@ -1,4 +1,5 @@
-// What goes wrong: exit numbers, the two forms of an error, suggestions, a daemon that is not there, silent, or of another version.
+// What goes wrong: exit numbers, the two forms of an error, suggestions, a daemon that is not there, silent, or of
+// another version.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,7 +39,10 @@ async function withServer(
   }
 }
 
-/** Runs in both forms, the second one within this process, and returns the JSON error; checks that each form is on its own stream. */
+/**
+ * Runs in both forms, the second one within this process, and returns the JSON error; checks that each form is on its
+ * own stream.
+ */
 async function errorOf(words: string[], socket: string, env: NodeJS.ProcessEnv = {}) {
   const [human, machine] = await Promise.all([
     mt(words, { socket, env }),

@@ -100,7 +100,10 @@ export function mt(words: readonly string[], options: MtOptions = {}): Promise<M
 
 let before: Promise<unknown> = Promise.resolve();
 
-/** Runs a line within this process, after those that came before: for another form of a command that was seen in a process of its own. */
+/**
+ * Runs a line within this process, after those that came before: for another form of a command that was seen in a
+ * process of its own.
+ */
 export function mtHere(
   words: readonly string[],
   options: Pick<MtOptions, 'socket' | 'env' | 'cwd'>,

@@ -1,4 +1,5 @@
-// Every listing and everything that moves, on terminals from 60 columns: no line is longer, and what matters most is there.
+// Every listing and everything that moves, on terminals from 60 columns: no line is longer, and what matters most is
+// there.
 import stringWidth from 'string-width';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
-// Many daemons in one process, for tests and benchmarks of real trackers. A light daemon has the real tracker client and heartbeats, and
-// makes a folder's calls, but has no files, no database and no peers.
+// Many daemons in one process, for tests and benchmarks of real trackers. A light daemon has the real tracker client
+// and heartbeats, and makes a folder's calls, but has no files, no database and no peers.
 import { createHash, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -27,7 +27,9 @@ const HOST = '127.0.0.1';
 const PEER_ADDRESS = { host: HOST, port: 1 };
 const CALL = { timeoutMs: 60_000 };
 const SEEDED_AT_ONCE = 200;
-/** One thread does all their handshakes. With more, a dial would take so long that the client dials a second tracker. */
+/**
+ * One thread does all their handshakes. With more, a dial would take so long that the client dials a second tracker.
+ */
 const STARTED_AT_ONCE = 16;
 const FOLDER = { mode: 'two-way', name: 'light', state: 'up_to_date' } as const;
 const NOTHING = { steps: [], hold: [], release: [], evict: [] };
@@ -283,7 +285,10 @@ export class Crowd {
   }
 }
 
-/** Writes the accounts and their folders to the cluster's log with trackers in this process. Signing up would hash each password twice, for 60 ms each. */
+/**
+ * Writes the accounts and their folders to the cluster's log with trackers in this process. Signing up would hash each
+ * password twice, for 60 ms each.
+ */
 async function seed(cluster: TestCluster, groups: readonly Account[][]): Promise<void> {
   const pem = makeClusterKeyPem();
   const keyPath = join(cluster.dir, 'mini-torrent', 'cluster.key');

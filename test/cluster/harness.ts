@@ -1,4 +1,5 @@
-// Real trackers as real processes, and clients that speak the daemon's conversation to them. Everything in a temporary folder.
+// Real trackers as real processes, and clients that speak the daemon's conversation to them. Everything in a temporary
+// folder.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -65,7 +65,8 @@ export class Publisher {
   async publish(from: number, to: number, size = COMMIT_STEPS): Promise<void> {
     let sent: Promise<unknown> = Promise.resolve();
     for (const batch of batchesOf(from, to, size)) {
-      const steps = batch.map((index) => put(pathOf(index), String(index))); // while the trackers work on the batch before
+      // while the trackers work on the batch before
+      const steps = batch.map((index) => put(pathOf(index), String(index)));
       await sent;
       sent = this.commit(steps);
       await Promise.race([sent, nextTurn()]); // a request is written at the end of the turn

@@ -1,4 +1,5 @@
-// What the tests of repairs share: clusters of real trackers, ways to damage their files, and questions about the outcome.
+// What the tests of repairs share: clusters of real trackers, ways to damage their files, and questions about the
+// outcome.
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';

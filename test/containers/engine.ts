@@ -1,5 +1,6 @@
-// Decides whether container tests can run here: with an engine that answers, root's rights over its network, and an image of
-// these sources. A test file that cannot run says why; MT_REQUIRE_ENGINE=1 makes that a failure (test/gate.ts).
+// Decides whether container tests can run here: with an engine that answers, root's rights over its network, and an
+// image of these sources. A test file that cannot run says why; MT_REQUIRE_ENGINE=1 makes that a failure
+// (test/gate.ts).
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { getContainerRuntimeClient, ImageName } from 'testcontainers';

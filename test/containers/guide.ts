@@ -1,4 +1,5 @@
-// Documentation as a script: the shell lines of a section of a Markdown file, and machines (containers) to type them at.
+// Documentation as a script: the shell lines of a section of a Markdown file, and machines (containers) to type them
+// at.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,7 +40,8 @@ export class Machines {
   readonly #image: string;
 
   /**
-   * One image for all: what a machine has before the guide begins, and a line of the guide that is typed at each of them.
+   * One image for all: what a machine has before the guide begins, and a line of the guide that is typed at each of
+   * them.
    * @param files of the host, put into the home directory.
    */
   constructor(base: string, files: readonly string[], line: string) {

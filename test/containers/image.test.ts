@@ -1,4 +1,5 @@
-// The image by itself: the programs by argument, who it runs as, its health, its volume, how it stops; and the compose file.
+// The image by itself: the programs by argument, who it runs as, its health, its volume, how it stops; and the compose
+// file.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
-// Users who keep working while the network fails: one at each peer, changing and looking at a few groups. What they saw is a history for the
-// linearizability checker. A command refused for want of a quorum is left out of it: if it happened all the same, the history shows it.
+// Users who keep working while the network fails: one at each peer, changing and looking at a few groups. What they saw
+// is a history for the linearizability checker. A command refused for want of a quorum is left out of it: if it
+// happened all the same, the history shows it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError } from '../../codec/errors.ts';
 import { type GroupInput, type GroupOutput, groupsModel, type SimInput } from '../sim/cluster/groups-model.ts';

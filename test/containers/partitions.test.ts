@@ -1,4 +1,5 @@
-// Trackers cut off from each other, fully, one-way and in part, with users on both sides: what the users saw must fit one order of things.
+// Trackers cut off from each other, fully, one-way and in part, with users on both sides: what the users saw must fit
+// one order of things.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
@@ -93,7 +94,8 @@ testOrSkip(
     await world.partition([leader, lonely], [...others, ...rest]);
     await progress(load, rest);
     const before = load.of(lonely);
-    // Until the daemon has noticed that its tracker is silent, or the leader that it is alone, a command's fate is honestly unknown.
+    // Until the daemon has noticed that its tracker is silent, or the leader that it is alone, a command's fate is
+    // honestly unknown.
     const refusedId = await until('a command is refused', () => refused(lonely), { timeoutMs: NOTICED_MS_MAX });
     assert.is(load.of(lonely).answered, before.answered, 'the minority answers nobody');
     await progress(load, rest);
@@ -174,7 +176,9 @@ testOrSkip(
   },
 );
 
-/** Index and hash of the state that the log on this tracker's disk gives, after every checksum in it was found right. */
+/**
+ * Index and hash of the state that the log on this tracker's disk gives, after every checksum in it was found right.
+ */
 async function stateHash(host: Host): Promise<string> {
   const verified = await host.exec('mt-trackerd', 'verify', '--data-dir', `/data/mini-torrent/${host.name}`);
   assert.is(verified.exitCode, 0, verified.stderr);

@@ -1,5 +1,6 @@
-// docs/operations.md, "Three machines", and README.md, "A synced folder": each line is typed as it is, at the machine that it is
-// for; `scp` is done by us, for the machines have no sshd, and `npm pack` keeps its file out of the checkout.
+// docs/operations.md, "Three machines", and README.md, "A synced folder": each line is typed as it is, at the machine
+// that it is for; `scp` is done by us, for the machines have no sshd, and `npm pack` keeps its file out of the
+// checkout.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -82,7 +83,9 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
   }
 });
 
-/** The README's first steps, on two computers with nothing but the package: a file saved on one appears on the other. */
+/**
+ * The README's first steps, on two computers with nothing but the package: a file saved on one appears on the other.
+ */
 async function syncedFolder(machines: Machines): Promise<void> {
   const [start, join, group, invite] = shellBlocks('README.md', '## A synced folder')[0]!;
   const [joinByCode, sync] = shellBlocks('README.md', '# mini-torrent')[1]!;

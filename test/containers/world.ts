@@ -1,6 +1,7 @@
-// Three trackers and three peers, each a container of the real image, on a network of their own. Off loopback, so with a key made
-// by `mt-trackerd init` and pinned in the tracker file. Commands go to a daemon's own socket, which its container shares with us.
-// Partitions are iptables rules in a container's network namespace, put there from outside: the programs need no right for it.
+// Three trackers and three peers, each a container of the real image, on a network of their own. Off loopback, so with
+// a key made by `mt-trackerd init` and pinned in the tracker file. Commands go to a daemon's own socket, which its
+// container shares with us. Partitions are iptables rules in a container's network namespace, put there from outside:
+// the programs need no right for it.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// The data plane under many: 500 links to one daemon, each with a key and a ticket of its own, each served; and a file that is much
-// larger than the memory that it may pass through.
+// The data plane under many: 500 links to one daemon, each with a key and a ticket of its own, each served; and a file
+// that is much larger than the memory that it may pass through.
 import { randomBytes } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { suite } from 'uvu';
@@ -59,7 +59,11 @@ class Taker implements ConnectionOwner {
   }
 }
 
-async function enter(world: World, seeder: TestDaemon, number: number): Promise<{ link: PeerConnection; taker: Taker }> {
+async function enter(
+  world: World,
+  seeder: TestDaemon,
+  number: number,
+): Promise<{ link: PeerConnection; taker: Taker }> {
   const identity = await makeDaemonIdentity(Date.now());
   const user = `user-${number}`;
   const {

@@ -1,5 +1,5 @@
-// Data planes of several daemons in one process: real TLS on loopback, real files, real tickets. What trackers would say comes
-// from a small directory here that implements the same port as the tracker client.
+// Data planes of several daemons in one process: real TLS on loopback, real files, real tickets. What trackers would
+// say comes from a small directory here that implements the same port as the tracker client.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';

@@ -1,4 +1,5 @@
-// A tracker that speaks the real protocol over real TLS and fails as a test tells it to: what no real tracker does on demand.
+// A tracker that speaks the real protocol over real TLS and fails as a test tells it to: what no real tracker does on
+// demand.
 import { createPrivateKey } from 'node:crypto';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import pino from 'pino';
 import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import { identityOf } from '../../daemon/base/system/file-identity.ts';
-import { type ServableShare, type ShareRecord, ShareTable } from '../../daemon/storage/database/share-table.ts';
 import { openDaemonDatabase, type Sqlite } from '../../daemon/storage/database/database.ts';
+import { type ServableShare, type ShareRecord, ShareTable } from '../../daemon/storage/database/share-table.ts';
 import { Shares } from '../../daemon/transfers/shares/registry.ts';
 import { manifestOf } from '../harness/files.ts';
 

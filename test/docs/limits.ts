@@ -1,4 +1,5 @@
-// The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces it.
+// The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces
+// it.
 
 import * as tracker from '../../cluster/node/base/settings.ts';
 import * as state from '../../cluster/state/base/limits.ts';

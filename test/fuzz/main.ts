@@ -1,5 +1,5 @@
-// npm run fuzz -- --seconds S [--seed N] [--only TEXT]: mutates bytes for every parser that meets bytes of others. Only declared
-// errors may come out, and memory may not grow. A finding prints target, seed and input; exit 1.
+// npm run fuzz -- --seconds S [--seed N] [--only TEXT]: mutates bytes for every parser that meets bytes of others. Only
+// declared errors may come out, and memory may not grow. A finding prints target, seed and input; exit 1.
 import { parseArgs } from 'node:util';
 import { fuzz } from './run.ts';
 import { TARGETS } from './targets.ts';

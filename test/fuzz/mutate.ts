@@ -1,4 +1,5 @@
-// Mutations of bytes, after AFL's: flips, small numbers, cuts, copies, splices, and pieces of CBOR and frames that hurt.
+// Mutations of bytes, after AFL's: flips, small numbers, cuts, copies, splices, and pieces of CBOR and frames that
+// hurt.
 import type { Random } from './sample.ts';
 
 const NASTY = [

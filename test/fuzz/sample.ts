@@ -1,5 +1,5 @@
-// Values that a schema accepts, made from the schema itself: so every message of every conversation is a seed, also those that are
-// added later. Knows the valibot schemas that this project uses.
+// Values that a schema accepts, made from the schema itself: so every message of every conversation is a seed, also
+// those that are added later. Knows the valibot schemas that this project uses.
 import * as v from 'valibot';
 
 export type Random = (below: number) => number;

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 import * as v from 'valibot';
 import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { decodeInvitation, encodeInvitation, generateInvitation } from '../../codec/auth/invitation.ts';
-import { verifyTicket, signTicket } from '../../codec/auth/ticket.ts';
+import { signTicket, verifyTicket } from '../../codec/auth/ticket.ts';
 import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { adminApi, adminHelloSchema } from '../../codec/cluster/admin-api.ts';
 import { channelApi } from '../../codec/cluster/tracker-channel.ts';

@@ -1,5 +1,5 @@
-// Runs test files side by side. Some files compute and others mostly wait, so a fixed number of workers either leaves cores idle or
-// overloads them. The pool therefore starts further files while the cores have time to spare.
+// Runs test files side by side. Some files compute and others mostly wait, so a fixed number of workers either leaves
+// cores idle or overloads them. The pool therefore starts further files while the cores have time to spare.
 import { cpus } from 'node:os';
 
 /** Longer than the gaps in the start of a file's programs. */

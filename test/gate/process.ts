@@ -12,7 +12,10 @@ const OUTPUT_CHARS_MAX = 4_000_000;
 /** How long the processes that a file started may outlive it. */
 const LEFT_GRACE_MS = 10_000;
 const LEFT_LOOK_MS = 100;
-/** Node's compile cache, which the programs use too. Compiling the sources again takes half a second of CPU for each test file. */
+/**
+ * Node's compile cache, which the programs use too. Compiling the sources again takes half a second of CPU for each
+ * test file.
+ */
 const COMPILED = join(tmpdir(), 'node-compile-cache');
 const IS_WINDOWS = process.platform === 'win32';
 /** The default of macOS is behind a symbolic link, and leaves too little room for a socket's path. */
@@ -27,7 +30,9 @@ export interface Exit {
   output: string;
   /** An assertion of loss, leak or access failed. */
   isUnsafe: boolean;
-  /** Of the file and the processes that it waited for, which excludes detached daemons and containers. Null if unknown. */
+  /**
+   * Of the file and the processes that it waited for, which excludes detached daemons and containers. Null if unknown.
+   */
   cpuSeconds: number | null;
   /** Processes that outlived the file. */
   left: string[];

@@ -1,4 +1,5 @@
-// What the gate prints. `.ci/run` reads the lines that start with FAIL, FLAKY or LEFT OUT, the indented lines below them, and the last line.
+// What the gate prints. `.ci/run` reads the lines that start with FAIL, FLAKY or LEFT OUT, the indented lines below
+// them, and the last line.
 import { stripVTControlCharacters } from 'node:util';
 import type { Exit } from './process.ts';
 import type { Verdict } from './verdict.ts';

@@ -1,7 +1,7 @@
 // Decides whether a finished test file has passed.
 //
-// uvu alone exits 0 when a before hook throws, a suite is never run, a `.only` is left or nothing matches, and hangs on a
-// leaked socket. So a file passes only when it exits 0 in time, prints totals, ran at least one test, passed all of
+// uvu alone exits 0 when a before hook throws, a suite is never run, a `.only` is left or nothing matches, and hangs on
+// a leaked socket. So a file passes only when it exits 0 in time, prints totals, ran at least one test, passed all of
 // them, gave a reason for each skip, and left no process behind.
 import { stripVTControlCharacters } from 'node:util';
 import type { Exit } from './process.ts';

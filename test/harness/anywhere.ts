@@ -1,4 +1,5 @@
-// A team that follows the README in the networks of internet.ts: a server, a desk in the office and a laptop, each of an ordinary user.
+// A team that follows the README in the networks of internet.ts: a server, a desk in the office and a laptop, each of
+// an ordinary user.
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -56,7 +57,10 @@ export function refusalOf([server, laptop]: Cell): string | null {
   );
 }
 
-/** Its commands run in a private mount namespace, with the world's host names, and with Node and the project where that user can read them. */
+/**
+ * Its commands run in a private mount namespace, with the world's host names, and with Node and the project where that
+ * user can read them.
+ */
 export class UserComputer extends Computer {
   readonly #world: World;
 

@@ -1,4 +1,5 @@
-// Encrypts a restic repository's key again with cheap scrypt parameters. restic chooses half a second, which a test would pay at every call.
+// Encrypts a restic repository's key again with cheap scrypt parameters. restic chooses half a second, which a test
+// would pay at every call.
 import { createCipheriv, hash, scryptSync } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// Another user of the same computer, who may write where our user shares or fetches, and swaps names there. As root we really are
-// somebody else; otherwise it is a second process of the same user, which may do at least as much.
+// Another user of the same computer, who may write where our user shares or fetches, and swaps names there. As root we
+// really are somebody else; otherwise it is a second process of the same user, which may do at least as much.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,9 @@ export class Colleague {
     if (code !== 0) throw new Error(`the colleague failed at: ${program}`);
   }
 
-  /** Has begun to do it again and again, until the returned function is called; that resolves when nothing more happens. */
+  /**
+   * Has begun to do it again and again, until the returned function is called; that resolves when nothing more happens.
+   */
   async keepsDoing(program: string, ...args: string[]): Promise<() => Promise<void>> {
     const rounds = `let isOver = false; process.on('SIGTERM', () => { isOver = true; });
       const round = () => { for (let i = 0; i < 50; i++) { ${program} } if (!isOver) setImmediate(round); };

@@ -1,5 +1,6 @@
-// What a disk may hold after a power cut. strace records every write and sync of a real program; from that record comes the content of
-// its files as a cut at any moment could have left them: what was synced is there, of everything later each sector is there or not.
+// What a disk may hold after a power cut. strace records every write and sync of a real program; from that record comes
+// the content of its files as a cut at any moment could have left them: what was synced is there, of everything later
+// each sector is there or not.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -96,7 +97,10 @@ export class DiskModel {
     }
   }
 
-  /** What is there after a cut at this moment. @param keeps asked for each sector that no sync covers, and for each change of a size. */
+  /**
+   * What is there after a cut at this moment.
+   * @param keeps asked for each sector that no sync covers, and for each change of a size.
+   */
   afterCut(keeps: () => boolean): Map<string, Buffer> {
     const found = new Map<string, Buffer>();
     for (const [name, { durable, since }] of this.#files) {

@@ -1,4 +1,5 @@
-// A Debian with nothing but a C library, a shell and update-alternatives, made from the packages of this one: what installs and runs there needs nothing else.
+// A Debian with nothing but a C library, a shell and update-alternatives, made from the packages of this one: what
+// installs and runs there needs nothing else.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, lstatSync, mkdirSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
-// Stands in for `systemctl --user` and `loginctl`, since a test machine has no user manager to spare. It runs the unit's real command.
+// Stands in for `systemctl --user` and `loginctl`, since a test machine has no user manager to spare. It runs the
+// unit's real command.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Computer } from './server.ts';
 
@@ -15,7 +16,10 @@ const LOGINCTL = `#!/bin/sh
 if [ -e "$HOME/linger" ]; then echo Linger=yes; else echo Linger=no; fi
 `;
 
-/** In the computer's home, `main-pid` names the unit's process, `systemctl.log` lists the verbs, and a file `linger` turns lingering on. */
+/**
+ * In the computer's home, `main-pid` names the unit's process, `systemctl.log` lists the verbs, and a file `linger`
+ * turns lingering on.
+ */
 export function fakeSystemd(computer: Computer): void {
   mkdirSync(computer.path('bin'));
   writeFileSync(computer.path('bin', 'systemctl'), SYSTEMCTL, { mode: 0o755 });

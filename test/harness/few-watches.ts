@@ -1,5 +1,5 @@
-// A scenario for test/e2e/folders/folder-watch-limit.test.ts, which runs it in namespaces that allow few inotify watches. It prints the folder
-// checks of `mt doctor`.
+// A scenario for test/e2e/folders/folder-watch-limit.test.ts, which runs it in namespaces that allow few inotify
+// watches. It prints the folder checks of `mt doctor`.
 import { readFileSync } from 'node:fs';
 import { Scene } from './folders.ts';
 import { until } from './until.ts';

@@ -1,5 +1,5 @@
-// Synced folders in tests with real programs. Most of a case's time is spent waiting, so the cases of a file run side by side in one world,
-// each in a group of its own.
+// Synced folders in tests with real programs. Most of a case's time is spent waiting, so the cases of a file run side
+// by side in one world, each in a group of its own.
 import {
   lstatSync,
   mkdirSync,
@@ -210,7 +210,10 @@ export interface PairOptions {
   readonly members?: readonly [owner: Daemon, member: Daemon];
 }
 
-/** What one case works with. `ann` and `bob` serve other cases too, so a case that stops a daemon makes its own with `member`. */
+/**
+ * What one case works with. `ann` and `bob` serve other cases too, so a case that stops a daemon makes its own with
+ * `member`.
+ */
 export class Scene {
   readonly world: World;
   readonly group: string;

@@ -1,5 +1,6 @@
-// Ports of 127.0.0.1 that nobody else takes while this process lives, also when a program of ours is down for a while. Several test files
-// run at once, so each has blocks of its own: whoever listens at the first port of a block owns the rest.
+// Ports of 127.0.0.1 that nobody else takes while this process lives, also when a program of ours is down for a while.
+// Several test files run at once, so each has blocks of its own: whoever listens at the first port of a block owns the
+// rest.
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 

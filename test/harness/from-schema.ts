@@ -1,5 +1,5 @@
-// Generates values that a valibot schema accepts. Texts, numbers and bytes come from a list of candidates, so that a value often names
-// something that exists, and a field takes each boundary that the list has.
+// Generates values that a valibot schema accepts. Texts, numbers and bytes come from a list of candidates, so that a
+// value often names something that exists, and a field takes each boundary that the list has.
 import * as v from 'valibot';
 import { fc } from './fast-check.ts';
 

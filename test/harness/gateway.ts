@@ -1,4 +1,5 @@
-// A real `mt gateway` in a world, and its visitors. Each visitor has a loopback address of its own, so that cases do not throttle each other.
+// A real `mt gateway` in a world, and its visitors. Each visitor has a loopback address of its own, so that cases do
+// not throttle each other.
 import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';

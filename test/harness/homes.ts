@@ -17,8 +17,8 @@ const HOMES = { ann: 1, bob: 2 } as const;
 export type Person = keyof typeof HOMES | 'carol' | 'dave';
 
 /**
- * How a router names the connections that leave it: with the port that they had inside if it can, or with any. `ipv6`: there are no routers,
- * and the hosts of the open network have IPv6 addresses only.
+ * How a router names the connections that leave it: with the port that they had inside if it can, or with any. `ipv6`:
+ * there are no routers, and the hosts of the open network have IPv6 addresses only.
  */
 export type Router = 'home' | 'carrier' | 'ipv6';
 

@@ -1,5 +1,5 @@
-// A dialler that says what it likes to a daemon's listener and counts what comes out. It asks for pieces as an honest one would, so
-// that a wrong admission shows as bytes of content.
+// A dialler that says what it likes to a daemon's listener and counts what comes out. It asks for pieces as an honest
+// one would, so that a wrong admission shows as bytes of content.
 import type { TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { type ErrorWire, MtError } from '../../codec/errors.ts';

@@ -1,5 +1,5 @@
-// A user without a daemon: a real key, a real session at a tracker, and every request one likes to make. What the hostile kit is
-// built on, from codec/ alone, so that no daemon code can get in its way.
+// A user without a daemon: a real key, a real session at a tracker, and every request one likes to make. What the
+// hostile kit is built on, from codec/ alone, so that no daemon code can get in its way.
 import { type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
 import { encodeManifest, type Manifest } from '../../codec/content/manifest.ts';

@@ -1,5 +1,6 @@
-// A peer that is a real member with a real key, speaks the real protocol, and lies: it announces what it likes, alters the bytes
-// of the blocks it serves, or serves nothing at all. Built on codec/ alone, so that no daemon code can get in its way.
+// A peer that is a real member with a real key, speaks the real protocol, and lies: it announces what it likes, alters
+// the bytes of the blocks it serves, or serves nothing at all. Built on codec/ alone, so that no daemon code can get in
+// its way.
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { Manifest } from '../../codec/content/manifest.ts';
@@ -18,8 +19,8 @@ import { FrameParser } from '../../codec/wire/frames.ts';
 import { Member } from './hostile-member.ts';
 
 /**
- * What it does to whoever accepts an offer. `serve`: sends the block, altered. `stall`: keeps alive for ever and sends no byte.
- * `withdraw`: has nothing of what its bitfield says. `choke`: says that it has all, and never offers.
+ * What it does to whoever accepts an offer. `serve`: sends the block, altered. `stall`: keeps alive for ever and sends
+ * no byte. `withdraw`: has nothing of what its bitfield says. `choke`: says that it has all, and never offers.
  * `trickle`: a byte now and then.
  */
 export type Behaviour = 'serve' | 'stall' | 'withdraw' | 'choke' | 'trickle';

@@ -1,5 +1,5 @@
-// What a newcomer does in the browser, from an invitation's address to a synced folder. Installing, between the two parts, is the caller's.
-// With SHOTS=directory, each step saves a screenshot.
+// What a newcomer does in the browser, from an invitation's address to a synced folder. Installing, between the two
+// parts, is the caller's. With SHOTS=directory, each step saves a screenshot.
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 
@@ -22,7 +22,10 @@ export async function openTab(browser: Browser, system: keyof typeof USER_AGENTS
   return await context.newPage();
 }
 
-/** Opens an invitation's address, and downloads the program that it offers. The code is then on the clipboard. @returns the saved file. */
+/**
+ * Opens an invitation's address, and downloads the program that it offers. The code is then on the clipboard.
+ * @returns the saved file.
+ */
 export async function downloadProgram(page: Page, invitationUrl: string, directory: string): Promise<string> {
   await page.goto(invitationUrl);
   await page.getByRole('heading', { name: 'invites you' }).waitFor();
@@ -54,7 +57,10 @@ export async function enterWithCode(page: Page, name: string, password: string):
   await page.getByRole('button', { name: /^(Join|Log in)$/ }).click();
 }
 
-/** Accepts the proposed top folder, and starting at login. @returns the folder of the group lab, as its system writes it. */
+/**
+ * Accepts the proposed top folder, and starting at login.
+ * @returns the folder of the group lab, as its system writes it.
+ */
 export async function finishSetUp(page: Page): Promise<string> {
   const top = await page.getByLabel('Folder for').inputValue();
   for (const [step, name] of Object.entries({

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 const main = (process.argv[1] ?? '').replaceAll('\\', '/');
 
 /**
- * Whether this process takes the short cuts. Benchmarks, soaks and the demo do not. Neither do the tests of the command line, of
- * starting the programs, of security, and of the releases' data.
+ * Whether this process takes the short cuts. Benchmarks, soaks and the demo do not. Neither do the tests of the command
+ * line, of starting the programs, of security, and of the releases' data.
  */
 export const IS_LEAN = main.endsWith('.test.ts') && !/\/test\/e2e\/(cli|programs|security|compatibility)\//.test(main);
 

@@ -1,7 +1,7 @@
 // Preloaded, it makes Node on Linux look like macOS to a program, its threads and its child processes:
 //   NODE_OPTIONS=--require=…/test/harness/macos.cjs node …
-// The platform has that name, there is no /proc, names lie on the disk with their accents apart (NFD, as on HFS+), and the path of a socket
-// has at most 103 bytes. The rest of macOS is not here.
+// The platform has that name, there is no /proc, names lie on the disk with their accents apart (NFD, as on HFS+), and
+// the path of a socket has at most 103 bytes. The rest of macOS is not here.
 'use strict';
 const { createRequire, syncBuiltinESMExports } = require('node:module');
 const fs = require('node:fs');

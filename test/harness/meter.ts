@@ -1,4 +1,5 @@
-// Watches a real daemon through its control socket, on one connection: `mt` takes longer to start than some of what is measured.
+// Watches a real daemon through its control socket, on one connection: `mt` takes longer to start than some of what is
+// measured.
 import { connect } from 'node:net';
 import { VERSION } from '../../cli/client/version.ts';
 import { type ControlApi, controlApi, controlHelloSchema, type DownloadRow } from '../../codec/control/control-api.ts';

@@ -34,7 +34,10 @@ export async function withMount(
   }
 }
 
-/** While `body` runs, `dir` is a FUSE file system that refuses shared memory maps, as sshfs and SMB do with some options. */
+/**
+ * While `body` runs, `dir` is a FUSE file system that refuses shared memory maps, as sshfs and SMB do with some
+ * options.
+ */
 export async function withUnmappableDisk(dir: string, body: () => Promise<void>): Promise<void> {
   for (const folder of [dir, `${dir}.content`]) mkdirSync(folder, { recursive: true });
   execFileSync('bindfs', ['-o', 'direct_io', `${dir}.content`, dir], { stdio: 'pipe' });
@@ -58,7 +61,10 @@ export async function whyNoUnmappableDisk(): Promise<string | null> {
   }
 }
 
-/** Disks that come from Windows and cameras: how each is made on a device, and mounted. All of them take `Readme` and `README` for one name. */
+/**
+ * Disks that come from Windows and cameras: how each is made on a device, and mounted. All of them take `Readme` and
+ * `README` for one name.
+ */
 const FOREIGN = {
   /** Knows no `?`, no `name.` and no `con`, as Windows does. */
   ntfs: { make: 'mkntfs -F -Q -q', mount: 'lowntfs-3g -o windows_names,ignore_case' },

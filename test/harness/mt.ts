@@ -1,5 +1,5 @@
-// The `mt` of a test: what a started one answered, and long-lived processes for the many commands that are only a step of the way.
-// A process for each would take a tenth of a second of CPU, more than the programs that it asks.
+// The `mt` of a test: what a started one answered, and long-lived processes for the many commands that are only a step
+// of the way. A process for each would take a tenth of a second of CPU, more than the programs that it asks.
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { inNetns } from './program.ts';

@@ -1,5 +1,5 @@
-// A home router's port mapping as a program: NAT-PMP (RFC 6886) for TCP, written a second time from its text. It says on stdout what it
-// granted, and what was given back.
+// A home router's port mapping as a program: NAT-PMP (RFC 6886) for TCP, written a second time from its text. It says
+// on stdout what it granted, and what was given back.
 //   node test/harness/nat-pmp.ts <own address> <address outside>
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 

@@ -1,4 +1,5 @@
-// Networks of a test's own, where addresses are no loopback ones: a network namespace with some addresses on its own interface.
+// Networks of a test's own, where addresses are no loopback ones: a network namespace with some addresses on its own
+// interface.
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 

@@ -1,4 +1,5 @@
-// A team whose server makes off-site copies with the real restic. Everything runs in a network namespace without a route to the outside.
+// A team whose server makes off-site copies with the real restic. Everything runs in a network namespace without a
+// route to the outside.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -138,7 +139,13 @@ export class Site {
   /** Restores the newest copy's files on a new computer. */
   async expectRestorable(content: object): Promise<void> {
     const computer = this.computer();
-    const { missing } = await computer.ok<OffsiteRestoreResult>('offsite', 'restore', this.recoveryFile, 'back', '--files-only');
+    const { missing } = await computer.ok<OffsiteRestoreResult>(
+      'offsite',
+      'restore',
+      this.recoveryFile,
+      'back',
+      '--files-only',
+    );
     safety.equal([missing, contentOf(computer.path('back/lab'))], [0, content]);
     safety.not.ok(existsSync(computer.state('cluster.key')));
   }

@@ -1,5 +1,5 @@
-// Pebble, the ACME server for tests, with a DNS server of its own. Both listen only in the world's loopback net, and every name resolves
-// to an address there.
+// Pebble, the ACME server for tests, with a DNS server of its own. Both listen only in the world's loopback net, and
+// every name resolves to an address there.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

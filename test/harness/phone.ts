@@ -15,7 +15,9 @@ export class Phone {
     this.secret = secret;
   }
 
-  /** A code that it has not given before. The trackers accept one step ahead, so only the third in a row has to wait. */
+  /**
+   * A code that it has not given before. The trackers accept one step ahead, so only the third in a row has to wait.
+   */
   async code(): Promise<string> {
     this.#lastStep = Math.max(this.#lastStep + 1, presentStep());
     const step = this.#lastStep;

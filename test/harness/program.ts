@@ -1,5 +1,5 @@
-// One running program of ours: started through its bin as a user would, watched for its ready line, killed in every way.
-// All programs of a test process die with it, also when it fails; test/gate.ts checks that none is left.
+// One running program of ours: started through its bin as a user would, watched for its ready line, killed in every
+// way. All programs of a test process die with it, also when it fails; test/gate.ts checks that none is left.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { LEAN_NODE_ARGS } from './lean.ts';

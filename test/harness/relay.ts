@@ -67,7 +67,8 @@ export class Relay {
 
   /**
    * Waits for a large request, such as the list of pieces of a large file.
-   * @param what gets lost: with the request, the wire is cut; with the answer, all that comes after it on that connection.
+   * @param what gets lost: with the request, the wire is cut; with the answer, all that comes after it on that
+   * connection.
    */
   async loses(what: 'request' | 'answer'): Promise<void> {
     await new Promise<void>((resolve) => {
@@ -82,7 +83,8 @@ export class Relay {
 
   /**
    * Holds large requests back, until it is restored.
-   * @param onHeld gets what lets one arrive after all. Its answer gets lost, with all that comes after it on that connection.
+   * @param onHeld gets what lets one arrive after all. Its answer gets lost, with all that comes after it on that
+   * connection.
    */
   holds(onHeld: (passOn: () => void) => void): void {
     this.#onRequest = (near, far) => {

@@ -1,5 +1,5 @@
-// The programs of an earlier release (test/fixtures/release-*.json.br), unpacked so that they run beside those of today.
-// They use the packages that are installed now.
+// The programs of an earlier release (test/fixtures/release-*.json.br), unpacked so that they run beside those of
+// today. They use the packages that are installed now.
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';

@@ -1,5 +1,5 @@
-// Assertions of loss, leak and access. The gate never reruns a file in which one failed, because a fault of this kind that shows only
-// sometimes is still a fault.
+// Assertions of loss, leak and access. The gate never reruns a file in which one failed, because a fault of this kind
+// that shows only sometimes is still a fault.
 import { writeSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';

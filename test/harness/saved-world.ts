@@ -1,6 +1,7 @@
-// A stopped world as one file (test/fixtures/*.json.br): the data directories of its programs and its users' folders.
-// A daemon's database records absolute paths, inodes and mtimes, which no copy keeps. Restoring rewrites them, so that the daemon finds
-// every file as it left it. Archived files keep the age that they had when the world was saved; they would otherwise expire with the fixture.
+// A stopped world as one file (test/fixtures/*.json.br): the data directories of its programs and its users' folders. A
+// daemon's database records absolute paths, inodes and mtimes, which no copy keeps. Restoring rewrites them, so that
+// the daemon finds every file as it left it. Archived files keep the age that they had when the world was saved; they
+// would otherwise expire with the fixture.
 import {
   chmodSync,
   existsSync,
@@ -59,7 +60,11 @@ export function saveWorld(root: string, archive: string): void {
   writeFileSync(archive, brotliCompressSync(JSON.stringify({ root, entries } satisfies SavedWorld)));
 }
 
-/** Also sets the programs' calendar back to a minute after the save, since links, invitations and partial uploads expire by date. @returns the clock's offset in ms. */
+/**
+ * Also sets the programs' calendar back to a minute after the save, since links, invitations and partial uploads expire
+ * by date.
+ * @returns the clock's offset in ms.
+ */
 export function restoreWorldAtItsDate(archive: string, { dir, env }: World): number {
   const offMs = Math.ceil(restoreWorld(archive, dir) + 60_000 - Date.now());
   env.NODE_OPTIONS = `${env.NODE_OPTIONS ?? ''} ${clockOffBy(offMs)}`.trim();
@@ -102,7 +107,10 @@ function postponeExpiry(path: string, byMs: number): void {
   db.close();
 }
 
-/** A folder's database has its stamps in JSON tuples: kind, content, inode, size, mtime, ctime. A directory's `ctime` is its birth time. */
+/**
+ * A folder's database has its stamps in JSON tuples: kind, content, inode, size, mtime, ctime. A directory's `ctime` is
+ * its birth time.
+ */
 function restamp(path: string, root: string, byInode: ReadonlyMap<string, SavedEntry>): void {
   const statOf = (inode: unknown) => {
     const entry = byInode.get(String(inode));

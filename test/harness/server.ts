@@ -13,7 +13,10 @@ import { inWorld, type World } from './world.ts';
 /** It needs 11 MiB, and 18 or more with the whole command line loaded. */
 export const SUPERVISOR_MIB_MAX = 16;
 
-/** Counts anonymous memory. The pages of Node's executable are shared with the three programs, and the kernel maps a varying part of them. */
+/**
+ * Counts anonymous memory. The pages of Node's executable are shared with the three programs, and the kernel maps a
+ * varying part of them.
+ */
 export function ownMemoryMiB(pid: number): number {
   return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
 }

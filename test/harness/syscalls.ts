@@ -1,5 +1,5 @@
-// System calls of a running program that fail or take long, as a broken or stalled disk makes them: strace tampers with them from
-// outside. The program is the real one and knows nothing of it.
+// System calls of a running program that fail or take long, as a broken or stalled disk makes them: strace tampers with
+// them from outside. The program is the real one and knows nothing of it.
 import { spawn, spawnSync } from 'node:child_process';
 import { until } from './until.ts';
 
@@ -26,7 +26,8 @@ export async function tamper(pid: number, rule: string, path?: string): Promise<
   });
   await until(`strace is attached: ${said}`, () => /attached/.test(said));
   return async () => {
-    // A call fails with ENOSYS if strace detaches while it replaces the call's result, so the program is stopped between two calls first.
+    // A call fails with ENOSYS if strace detaches while it replaces the call's result, so the program is stopped
+    // between two calls first.
     const isStopped = rule.includes(':error=') && signal(pid, 'SIGSTOP');
     const stopped = new RegExp(`^(\\[pid +${pid}\\] )?--- stopped by SIGSTOP`, 'm');
     if (isStopped) await until('the program has stopped', () => stopped.test(said) || strace.exitCode !== null);
@@ -51,7 +52,10 @@ export function fullDiskAt(path: string, count: number): string[] {
   return ['strace', '-D', '-qq', '-P', path, ...rules.flatMap((rule) => ['-e', rule])];
 }
 
-/** The words before a command that kill it as it begins the `count`th of a system call. With -D, the command keeps the process id. */
+/**
+ * The words before a command that kill it as it begins the `count`th of a system call. With -D, the command keeps the
+ * process id.
+ */
 export function killedAt(call: string, count: number): string[] {
   return [
     'strace',

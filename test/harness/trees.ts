@@ -3,7 +3,9 @@ import { chmodSync, lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSy
 import { dirname, join } from 'node:path';
 import { makeFile } from './files.ts';
 
-/** Path → bytes of a file (made from the path), its text, or null for a directory; a trailing `*` makes it executable. */
+/**
+ * Path → bytes of a file (made from the path), its text, or null for a directory; a trailing `*` makes it executable.
+ */
 export type TreePlan = Readonly<Record<string, number | string | null>>;
 
 export function makeTree(root: string, plan: TreePlan): void {

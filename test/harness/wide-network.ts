@@ -1,4 +1,5 @@
-// Hosts far from each other: network namespaces, each on a line of its own with a rate, a delay, losses and a queue. Nothing leaves them.
+// Hosts far from each other: network namespaces, each on a line of its own with a rate, a delay, losses and a queue.
+// Nothing leaves them.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -7,7 +8,9 @@ import { join } from 'node:path';
 import { until } from './until.ts';
 
 const ip = (...args: string[]) => void execFileSync('ip', args, { stdio: 'pipe' });
-/** Linux's own sizes, whatever this machine has; and no connection inherits what an earlier one learned about the line. */
+/**
+ * Linux's own sizes, whatever this machine has; and no connection inherits what an earlier one learned about the line.
+ */
 const SETTINGS = [
   'net.ipv4.tcp_rmem=4096 131072 6291456',
   'net.ipv4.tcp_wmem=4096 16384 4194304',

@@ -1,5 +1,5 @@
-// Node for Windows under Wine, to run our programs as Windows runs them. It shows what our code asks of the system; it does not show NTFS,
-// rights on files and pipes, or a real console.
+// Node for Windows under Wine, to run our programs as Windows runs them. It shows what our code asks of the system; it
+// does not show NTFS, rights on files and pipes, or a real console.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -11,8 +11,8 @@ const CACHE = join(PROJECT, 'node_modules', '.cache', 'windows');
 const NODE = join(CACHE, `node-${process.versions.node}.exe`);
 const RUN_MS_MAX = 180_000;
 /**
- * Wine 8 has this function, but not what V8 asks of it, and Node ends. Where it is missing, V8 does without: so its name is changed in the
- * copy for tests.
+ * Wine 8 has this function, but not what V8 asks of it, and Node ends. Where it is missing, V8 does without: so its
+ * name is changed in the copy for tests.
  */
 const UNDONE = 'VirtualAlloc2\0';
 
@@ -81,7 +81,8 @@ export class Windows {
       copyForWine(single, copy);
       this.#commands = { mt: [copy], peerd: [copy, 'peerd'], trackerd: [copy, 'trackerd'] };
     }
-    this.#wine('wine', 'reg', 'add', 'HKCU\\Software\\Wine', '/v', 'Version', '/d', 'win10', '/f'); // Node wants Windows 10
+    // Node wants Windows 10
+    this.#wine('wine', 'reg', 'add', 'HKCU\\Software\\Wine', '/v', 'Version', '/d', 'win10', '/f');
     if (session === undefined) return;
     // With a display, the first boot would ask questions. Wine looks for one only when it starts.
     this.#wine('wineserver', '-k');

@@ -1,5 +1,6 @@
-// A small world of real programs in a private directory on private loopback addresses: trackers, daemons, and `mt` beside them.
-// Whatever a test does, its end stops every program and removes the directory; a failure shows the logs first.
+// A small world of real programs in a private directory on private loopback addresses: trackers, daemons, and `mt`
+// beside them. Whatever a test does, its end stops every program and removes the directory; a failure shows the logs
+// first.
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -147,7 +148,10 @@ export interface WorldOptions {
   readonly startsMt?: boolean;
 }
 
-/** Makes a directory that is named after a loopback net, 127.a.b.*: so neither is another world's, also of another test file. */
+/**
+ * Makes a directory that is named after a loopback net, 127.a.b.*: so neither is another world's, also of another test
+ * file.
+ */
 function makePlace(): { dir: string; net: string } {
   for (;;) {
     const a = randomInt(1, 255);

@@ -1,5 +1,6 @@
-// npm run test:large [-- --gib N]: a file far beyond 4 GiB (20 GiB) through the real programs. The source is sparse, the copy is not: it
-// needs that much room where temporary files are kept. Prints times and peak memory; exit 1 when the copy is not the file.
+// npm run test:large [-- --gib N]: a file far beyond 4 GiB (20 GiB) through the real programs. The source is sparse,
+// the copy is not: it needs that much room where temporary files are kept. Prints times and peak memory; exit 1 when
+// the copy is not the file.
 import { closeSync, ftruncateSync, openSync, readFileSync, readSync, statSync, writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { until } from '../harness/until.ts';

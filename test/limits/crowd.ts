@@ -1,5 +1,6 @@
-// A crowd of connections in a process of its own, so that its work is not the server's: opens many to one port from many loopback
-// addresses, and does with them what the mode says. Reports on stdout, one JSON object a line; ends when stdin does.
+// A crowd of connections in a process of its own, so that its work is not the server's: opens many to one port from
+// many loopback addresses, and does with them what the mode says. Reports on stdout, one JSON object a line; ends when
+// stdin does.
 //
 //   node test/limits/crowd.ts '{"mode":"idle","to":{"host":"127.0.0.1","port":5353},"count":1000,"net":"127.9"}'
 //
@@ -64,7 +65,10 @@ export interface CrowdReport {
 }
 
 const AT_ONCE = 24;
-/** Of the 5 s after which a daemon forgets a silent peer: this process may be late, for its thousands make their keys in it. */
+/**
+ * Of the 5 s after which a daemon forgets a silent peer: this process may be late, for its thousands make their keys in
+ * it.
+ */
 const SAY_ALIVE_MS = 1_500;
 const hello = encodeFrame('hello', encodeCbor({ versions: { min: 1, max: 1 }, hello: { role: 'daemon' } }));
 const ping = encodeFrame('ping', encodeCbor([0]));
@@ -231,7 +235,8 @@ function knock(socket: TLSSocket, identity: TlsIdentity, inside: () => void): vo
       epoch: 1_000,
       file_name: file,
       manifest_hash: manifestHash,
-      // Newer than the daemon's login. The daemon would ask the trackers about an older ticket, and they do not know this user.
+      // Newer than the daemon's login. The daemon would ask the trackers about an older ticket, and they do not know
+      // this user.
       not_before: now,
       expires_at: now + 600_000,
     },

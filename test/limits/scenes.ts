@@ -1,5 +1,6 @@
-// What crowds do to trackers and daemons, at any size: the everyday test runs it small, `npm run test:limits` as large as promised.
-// Each scene ends with what everybody else felt: the time of their commands, measured on a connection of their own.
+// What crowds do to trackers and daemons, at any size: the everyday test runs it small, `npm run test:limits` as large
+// as promised. Each scene ends with what everybody else felt: the time of their commands, measured on a connection of
+// their own.
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -123,7 +124,9 @@ async function shared(world: World): Promise<{ alice: Daemon; bob: Daemon; path:
   return { alice, bob, ...file };
 }
 
-/** Peers with tickets at a daemon's port, doing nothing or asking for what they never read, while another one downloads. */
+/**
+ * Peers with tickets at a daemon's port, doing nothing or asking for what they never read, while another one downloads.
+ */
 export async function atDaemon(world: World, mode: 'peers' | 'sponges', count: number): Promise<Outcome> {
   const { alice, bob, path, sha1 } = await shared(world);
   const manifest = manifestOf(readFileSync(path));

@@ -1,4 +1,5 @@
-// Photos for the README's team: mountains, a forest and a lake, computed from a seed, so that no picture has to be checked in or licensed.
+// Photos for the README's team: mountains, a forest and a lake, computed from a seed, so that no picture has to be
+// checked in or licensed.
 import type { Vips } from '../harness/pictures.ts';
 
 type Colour = readonly [number, number, number];

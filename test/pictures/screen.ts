@@ -1,5 +1,5 @@
-// What a terminal would show: the few control sequences that our programs write, on a grid of cells. Knows no more of ECMA-48 than that,
-// and says so when it meets another one: a picture must not be wrong in silence.
+// What a terminal would show: the few control sequences that our programs write, on a grid of cells. Knows no more of
+// ECMA-48 than that, and says so when it meets another one: a picture must not be wrong in silence.
 
 export interface Style {
   readonly color: number | null;

@@ -1,5 +1,5 @@
-// A screen as an SVG picture of a terminal window. Each run of cells of one style is a piece of text at its column, as wide as its cells
-// whatever font the reader has.
+// A screen as an SVG picture of a terminal window. Each run of cells of one style is a piece of text at its column, as
+// wide as its cells whatever font the reader has.
 import type { Cell, Screen, Style } from './screen.ts';
 
 const CELL_WIDTH = 8.4;

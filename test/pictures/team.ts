@@ -1,4 +1,5 @@
-// The team in the README's pictures: four people who survey mountain lakes, each with a real daemon and a synced folder.
+// The team in the README's pictures: four people who survey mountain lakes, each with a real daemon and a synced
+// folder.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';

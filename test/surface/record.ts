@@ -1,5 +1,5 @@
-// Lists what scripts can rely on in the programs of a world, one line each: commands, flags, configuration keys, JSON fields, and the
-// gateway's routes and metrics. It only runs the programs, so it works for any release.
+// Lists what scripts can rely on in the programs of a world, one line each: commands, flags, configuration keys, JSON
+// fields, and the gateway's routes and metrics. It only runs the programs, so it works for any release.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { TOTP } from 'otpauth';
@@ -17,7 +17,9 @@ import { DavApp } from '../harness/webdav.ts';
 import type { Daemon, World } from '../harness/world.ts';
 import { listPageRoutes, samplePageResponses } from './page-routes.ts';
 
-/** Without a JSON answer of their own; the tests of `gateway`, `mount` and `web`, which keep running, read their `url`. */
+/**
+ * Without a JSON answer of their own; the tests of `gateway`, `mount` and `web`, which keep running, read their `url`.
+ */
 const NOT_IN_TOUR = ['cat', 'completion', 'gateway', 'help', 'mount', 'shell', 'web'];
 /** Other names of commands; the completion script does not list them all. */
 const ALIASES = ['list_file', 'get', 'put'];

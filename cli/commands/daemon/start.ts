@@ -131,7 +131,12 @@ It returns as soon as the daemon is ready. Without arguments, it starts the daem
    * @returns the page's URL, or null if it is off.
    */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
-    const { declinePermanentPage: decline, stopPageOfDaemon: endPageOfDaemon, readPermanentPage: readKept, startPageWithDaemon: startWithDaemon } = await import('../../desktop/address/permanent-page.ts');
+    const {
+      declinePermanentPage: decline,
+      stopPageOfDaemon: endPageOfDaemon,
+      readPermanentPage: readKept,
+      startPageWithDaemon: startWithDaemon,
+    } = await import('../../desktop/address/permanent-page.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);
     if (wanted === false) {
       await endPageOfDaemon(socket);

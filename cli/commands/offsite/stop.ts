@@ -1,5 +1,5 @@
 import { OffsiteCommand } from '../../common/offsite-command.ts';
-import { removeDocument, writeDocument, readIntactDocument } from '../../server/files.ts';
+import { readIntactDocument, removeDocument, writeDocument } from '../../server/files.ts';
 import { ownSeries } from '../../server/offsite/record.ts';
 import { offsiteStatus } from '../../server/offsite/status.ts';
 

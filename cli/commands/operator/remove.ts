@@ -1,8 +1,8 @@
+import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../../codec/ids.ts';
 import { removalLines } from '../../../codec/tracker/departure-text.ts';
 import { ACTION_ERRORS, OperatorCommand, OTP_ERRORS, OTP_FLAG, YES_FLAG } from '../../common/operator-command.ts';
 import { userArg } from '../../input/arguments.ts';
-import * as Flags from '@oclif/core/flags';
 
 export default class OperatorRemove extends OperatorCommand {
   static override description = `Removes an account for good.

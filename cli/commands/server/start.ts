@@ -14,23 +14,23 @@ import { ServerCommand } from '../../common/server-command.ts';
 import { askLine } from '../../input/passwords.ts';
 import {
   AT_BOOT_ADVICE,
+  disableServerAutostart,
+  enableServerAutostart,
   separateEntries,
   serverStartsAtLogin,
-  enableServerAutostart,
-  disableServerAutostart,
 } from '../../server/at-login.ts';
 import { markBackupDirectory } from '../../server/backup-marker.ts';
 import { currentStatus } from '../../server/current-status.ts';
 import type { ServerOptions } from '../../server/documents.ts';
 import { requireSecondFactor } from '../../server/factor-policy.ts';
-import { matchesStoredOptions, hasDocument, storedOptions } from '../../server/files.ts';
+import { hasDocument, matchesStoredOptions, storedOptions } from '../../server/files.ts';
 import { launchInBackground, launchInForeground } from '../../server/launch.ts';
 import { WAITING_FOR_NETWORK, waitsForNetwork } from '../../server/network.ts';
 import { mergeOptions, SERVER_OPTIONS, typedOptions } from '../../server/options.ts';
 import { packageWarnings } from '../../server/packages.ts';
 import { isFounding, requestRegistration, setRegistration } from '../../server/registration.ts';
 import { serverRunningError } from '../../server/socket.ts';
-import { type ProgramStatus, type ServerStatus, type ServerWarning, errorSentenceOf } from '../../server/status.ts';
+import { errorSentenceOf, type ProgramStatus, type ServerStatus, type ServerWarning } from '../../server/status.ts';
 import { STORE_OFF } from '../../server/store.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
@@ -97,7 +97,8 @@ It returns when they are ready. The store keeps every team group. The first star
     const merged = mergeOptions(stored ?? {}, typed, unset);
     const running = await currentStatus();
     if (running) {
-      if ((atLogin === undefined && (!registration || foreground)) || !matchesStoredOptions(merged)) throw serverRunningError(running);
+      if ((atLogin === undefined && (!registration || foreground)) || !matchesStoredOptions(merged))
+        throw serverRunningError(running);
       const lines = [`The server is already running (process ${running.pid}).`];
       if (registration) lines.push(await setRegistration(registration, this.signal));
       if (atLogin !== undefined) lines.push(this.#setAtLogin(atLogin));

@@ -14,7 +14,7 @@ import { measureServer } from '../../server/measures.ts';
 import { flagsOf } from '../../server/messages.ts';
 import { offsiteHealth } from '../../server/offsite/health.ts';
 import { packageWarnings } from '../../server/packages.ts';
-import { type FullStatus, type ProgramStatus, type StoreStatus, errorSentenceOf } from '../../server/status.ts';
+import { errorSentenceOf, type FullStatus, type ProgramStatus, type StoreStatus } from '../../server/status.ts';
 import { withStoreWarnings } from '../../server/store-warnings.ts';
 
 export default class ShowServerStatus extends BaseCommand {

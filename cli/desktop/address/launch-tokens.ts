@@ -16,7 +16,10 @@ export class LaunchTokens {
     return token;
   }
 
-  /** Consumes a launch URL. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
+  /**
+   * Consumes a launch URL.
+   * @returns whether it was valid. Another user who has read it can neither use nor consume it.
+   */
   take(token: string, from: Socket): boolean {
     const end = this.#expiries.get(token);
     if (end === undefined || !isFromOwnUser(from)) return false;

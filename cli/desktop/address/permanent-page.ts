@@ -11,8 +11,8 @@ import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import { errorWireSchema, isMtError, MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
 import { stateDir } from '../../../codec/system/base/default-paths.ts';
+import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { waitForLock } from '../../../codec/system/files/process-lock.ts';
@@ -124,7 +124,11 @@ async function requestJson(options: RequestOptions): Promise<unknown> {
   return await json(response);
 }
 
-/** Starts the page of this daemon in the background, for as long as the daemon is wanted. @returns its address. @throws MtError */
+/**
+ * Starts the page of this daemon in the background, for as long as the daemon is wanted.
+ * @returns its address.
+ * @throws MtError
+ */
 export async function startPageWithDaemon(socket: string): Promise<string> {
   const script = IS_SINGLE_EXECUTABLE ? [] : [realpathSync(process.argv[1]!)];
   const child = spawn(process.execPath, [...script, 'web', '--always', '--json', '--socket', socket], {
@@ -146,8 +150,8 @@ export async function startPageWithDaemon(socket: string): Promise<string> {
 }
 
 /**
- * Lets one process at a time start the permanent page. A double click on a launcher would otherwise leave two pages and two icons.
- * If the lock cannot be made, as on a full disk, `start` runs without it.
+ * Lets one process at a time start the permanent page. A double click on a launcher would otherwise leave two pages and
+ * two icons. If the lock cannot be made, as on a full disk, `start` runs without it.
  */
 export async function withStartLock<T>(socket: string, signal: AbortSignal, start: () => Promise<T>): Promise<T> {
   orNull(() => makePrivateDirectory(stateDir(process.env)));

@@ -1,5 +1,6 @@
 // The icon and the notifications on Linux, over the session bus: StatusNotifierItem and org.freedesktop.Notifications.
-// It is a bundle of its own, so `mt` loads none of its libraries. It ends when the bus fails, and status-icon.ts starts another.
+// It is a bundle of its own, so `mt` loads none of its libraries. It ends when the bus fails, and status-icon.ts starts
+// another.
 import { defineInterface, type Message, type PropertyDefinition, sessionBus } from 'dbus-native';
 import { escapeForNotification } from '../../../codec/text/notification-markup.ts';
 import { DbusMenu } from './dbus-menu.ts';

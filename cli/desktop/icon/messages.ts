@@ -1,4 +1,5 @@
-// The messages between the page's process and the part that shows the icon: a worker thread on Windows, an object on Linux.
+// The messages between the page's process and the part that shows the icon: a worker thread on Windows, an object on
+// Linux.
 
 export type IconShape = 'check' | 'arrows' | 'pause' | 'slash' | 'warning' | 'cross' | 'logo';
 

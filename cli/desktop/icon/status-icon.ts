@@ -1,5 +1,5 @@
-// The status icon, as the page's process sees it. A separate bundle shows it, so `mt` loads none of its libraries, and a
-// missing bus or addon ends only the icon. Notifications then go through the system's own command.
+// The status icon, as the page's process sees it. A separate bundle shows it, so `mt` loads none of its libraries, and
+// a missing bus or addon ends only the icon. Notifications then go through the system's own command.
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
@@ -11,7 +11,7 @@ import { notify, showAlert } from '../../../codec/system/desktop/desktop.ts';
 import { sessionBusAddress } from '../../../codec/system/desktop/session.ts';
 import { startThread } from '../../../codec/system/process/thread.ts';
 import type * as Linux from './linux-icon.ts';
-import type { MenuAction, FromIcon, IconOwner, IconView, ToIcon } from './messages.ts';
+import type { FromIcon, IconOwner, IconView, MenuAction, ToIcon } from './messages.ts';
 
 const RESTART_BACKOFF = { minMs: 10_000, maxMs: 600_000 };
 

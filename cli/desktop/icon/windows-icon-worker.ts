@@ -1,7 +1,7 @@
-// The icon and the notifications on Windows. This thread runs a window's message loop instead of Node's event loop, so it
-// reads its port on a window timer, which also fires while the menu is open.
+// The icon and the notifications on Windows. This thread runs a window's message loop instead of Node's event loop, so
+// it reads its port on a window timer, which also fires while the menu is open.
 import { parentPort, receiveMessageOnPort, threadId, workerData } from 'node:worker_threads';
-import type { FromIcon, IconView, IconShape, ToIcon } from './messages.ts';
+import type { FromIcon, IconShape, IconView, ToIcon } from './messages.ts';
 import { drawArgb } from './shapes.ts';
 import {
   api,

@@ -1,13 +1,13 @@
-// `mt desktop install` and `uninstall`. Until the old daemon has stopped, a failure puts the old program back. Afterwards nothing does,
-// because the new daemon may have converted its data.
+// `mt desktop install` and `uninstall`. Until the old daemon has stopped, a failure puts the old program back.
+// Afterwards nothing does, because the new daemon may have converted its data.
 
 import { existsSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { configDir, programDir, stateDir } from '../../../codec/system/base/default-paths.ts';
+import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import {
   autostartLocation,
   hasAutostart,
@@ -22,10 +22,17 @@ import { waitForLock } from '../../../codec/system/files/process-lock.ts';
 import { VERSION } from '../../client/version.ts';
 import { loginEntryName, PACKAGED_UNIT, stopAtLogin } from '../../common/at-login.ts';
 import { ENTRY_NAME as SERVER_ENTRY } from '../../server/at-login.ts';
-import { installedMtPath, findLayout, type InstallLayout, programVersionOf } from './layout.ts';
+import { findLayout, type InstallLayout, installedMtPath, programVersionOf } from './layout.ts';
 import { addMenus, removeMenus } from './menus.ts';
 import { isSameProgram, removeProgram, removeTemporaries, stageProgram, swapIn } from './program-files.ts';
-import { type InstallContext, findRunning, type RunningPrograms, runProgram, restartPrograms, stopRunning } from './running.ts';
+import {
+  findRunning,
+  type InstallContext,
+  type RunningPrograms,
+  restartPrograms,
+  runProgram,
+  stopRunning,
+} from './running.ts';
 
 export interface InstallResult {
   readonly path: string;

@@ -2,9 +2,9 @@
 import { execFile } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { programDir } from '../../../codec/system/base/default-paths.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { IS_SINGLE_EXECUTABLE } from '../../../codec/system/base/own-files.ts';
-import { programDir } from '../../../codec/system/base/default-paths.ts';
 import { thisProgram } from '../../../codec/system/desktop/autostart.ts';
 import { DEBIAN_EXECUTABLE } from '../../../codec/system/desktop/menu-formats.ts';
 

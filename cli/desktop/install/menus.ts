@@ -1,5 +1,5 @@
-// What is installed around the program: the entries of the application menu and the file managers, `mt` in ~/.local/bin, and the
-// licences. On Windows, the launcher writes the entries.
+// What is installed around the program: the entries of the application menu and the file managers, `mt` in
+// ~/.local/bin, and the licences. On Windows, the launcher writes the entries.
 import {
   existsSync,
   lstatSync,
@@ -15,9 +15,9 @@ import { dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { isNewerVersion } from '../../../codec/http/packages.ts';
 import { orNull } from '../../../codec/or-null.ts';
+import { dataHome, homeDir, programDir } from '../../../codec/system/base/default-paths.ts';
 import { SYSTEM } from '../../../codec/system/base/kind.ts';
 import { IS_SINGLE_EXECUTABLE, readOwnFile } from '../../../codec/system/base/own-files.ts';
-import { dataHome, homeDir, programDir } from '../../../codec/system/base/default-paths.ts';
 import { runTool } from '../../../codec/system/base/tools.ts';
 import {
   applicationEntry,
@@ -30,7 +30,7 @@ import {
 } from '../../../codec/system/desktop/menu-formats.ts';
 import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { VERSION } from '../../client/version.ts';
-import { installedMtPath, type InstallLayout, packageRoot, programVersionOf } from './layout.ts';
+import { type InstallLayout, installedMtPath, packageRoot, programVersionOf } from './layout.ts';
 import { removeProgram, swapIn, temporaryBeside } from './program-files.ts';
 
 /** The size above which a file may be the single executable. Node alone is larger, and a wrapper script is smaller. */

@@ -13,7 +13,7 @@ import { userUnitOf } from '../../../codec/system/process/processes.ts';
 import { ControlClient } from '../../client/control-client.ts';
 import { stopOldDaemon } from '../../client/daemon-process.ts';
 import { querySupervisor } from '../../server/socket.ts';
-import { stopPage, isPageRunning, type PermanentPage, readPermanentPage } from '../address/permanent-page.ts';
+import { isPageRunning, type PermanentPage, readPermanentPage, stopPage } from '../address/permanent-page.ts';
 
 /** The timeout of a stop. A daemon flushes its downloads before it exits. */
 const STOP_MS_MAX = 60_000;
@@ -81,7 +81,8 @@ export async function restartPrograms(
   try {
     if (daemon) await runProgram(program, ['daemon', 'start', '--socket', socket]);
   } finally {
-    if (page && !(await isPageRunning(page))) await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
+    if (page && !(await isPageRunning(page)))
+      await runProgram(program, ['web', '--desktop', '--no-open', '--socket', socket]);
   }
 }
 

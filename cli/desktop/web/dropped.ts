@@ -157,7 +157,10 @@ export async function addReceived(
 
 const replaceSchema = v.strictObject({ ...v.omit(addSchema, ['existing']).entries, expect_sha1: v.string() });
 
-/** Moves the editor's text over a file of the synced folder. @throws MtError VERSION_CONFLICT unless that has the expected bytes. */
+/**
+ * Moves the editor's text over a file of the synced folder.
+ * @throws MtError VERSION_CONFLICT unless that has the expected bytes.
+ */
 export async function replaceWithReceived(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const { batch, name, ...params } = v.parse(replaceSchema, request);
   await daemon.rpc('replace_entry', { ...params, source: join(incoming(batch), name) }, { signal });

@@ -1,4 +1,5 @@
-// Folders of this computer, for choosing a file to share or a place for a download. The server runs as the user, and sees what the user sees.
+// Folders of this computer, for choosing a file to share or a place for a download. The server runs as the user, and
+// sees what the user sees.
 import { type Dirent, existsSync } from 'node:fs';
 import { lstat, mkdir, opendir, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';

@@ -1,11 +1,12 @@
-// Previews of a group's files. Other members choose their content, so it is served with a fixed media type and a sandbox, under a random
-// address that opens one version of one file and nothing else: an <img> or a <video> cannot send the page's key.
+// Previews of a group's files. Other members choose their content, so it is served with a fixed media type and a
+// sandbox, under a random address that opens one version of one file and nothing else: an <img> or a <video> cannot
+// send the page's key.
 
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LRUCache } from 'lru-cache';
 import { MtError, toMtError } from '../../../codec/errors.ts';
-import { previewMediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
+import { PREVIEW_SANDBOX, previewMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { RemoteTree } from '../../read/remote-tree.ts';

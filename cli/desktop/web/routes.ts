@@ -9,18 +9,18 @@ import { revealFile } from '../../../codec/system/desktop/open-file.ts';
 import type { ControlMethod } from '../../client/control-client.ts';
 import type { DaemonClient } from '../../client/daemon-client.ts';
 import { startDaemon } from '../../client/daemon-process.ts';
-import { shouldSwitchCluster, restartInCluster, startDaemonFor } from '../../client/joining.ts';
+import { restartInCluster, shouldSwitchCluster, startDaemonFor } from '../../client/joining.ts';
 import { socketPath } from '../../client/socket-path.ts';
 import { startAtLogin, startsAtLogin, stopAtLogin } from '../../common/at-login.ts';
 import { serverStartsAtLogin } from '../../server/at-login.ts';
 import { readDocument } from '../../server/files.ts';
 import type { LaunchTokens } from '../address/launch-tokens.ts';
 import { findUpdate } from '../update.ts';
-import type { AtLogin } from './responses.ts';
 import { localPathOfEntry, openDocument } from './content.ts';
 import { addReceived, discardBatch, receivePart, replaceWithReceived, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { Previews } from './previews.ts';
+import type { AtLogin } from './responses.ts';
 
 export interface RouteContext {
   readonly daemon: DaemonClient;

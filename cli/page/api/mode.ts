@@ -1,3 +1,4 @@
-// The page has two servers: `mt web`, beside a daemon, and a gateway, which has no folder and offers only some of the daemon's methods.
+// The page has two servers: `mt web`, beside a daemon, and a gateway, which has no folder and offers only some of the
+// daemon's methods.
 
 export const isGateway = 'gateway' in document.documentElement.dataset;

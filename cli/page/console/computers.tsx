@@ -2,14 +2,14 @@
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { describeAppPassword, presenceOf, computerLabelOf } from '../../render/computers.ts';
+import { computerLabelOf, describeAppPassword, presenceOf } from '../../render/computers.ts';
+import { rpc } from '../api/server.ts';
 import { personLabel, personName } from '../state/names.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { ActionButton, ActionDialog } from './action.tsx';
-import { Effects, OnlyCopies, ServerLogout, countSentence } from './effects.tsx';
+import { countSentence, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
 import { Details, PagedList } from './pages.tsx';
-import { rpc } from '../api/server.ts';
 
 /** Lists a user's computers, or everybody's if `userId` is null. */
 export function ComputerList({ userId }: { userId: Id | null }) {

@@ -1,4 +1,5 @@
-// The server's health: its warnings, then its disk, certificate, backups and store. And the banner that brings a warning to every view.
+// The server's health: its warnings, then its disk, certificate, backups and store. And the banner that brings a
+// warning to every view.
 import { isPolicyAdvice, warningTitle } from '../../../codec/causes/server-warnings.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { Loading } from '../state/live.tsx';

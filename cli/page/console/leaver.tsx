@@ -3,14 +3,14 @@ import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { RemovalPlan } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
+import { rpc } from '../api/server.ts';
 import { accounts, groupLabel, personLabel, personName } from '../state/names.ts';
 import { groups, navigate } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, Effects, OnlyCopies, ServerLogout, countSentence } from './effects.tsx';
+import { countCopies, countSentence, Effects, OnlyCopies, ServerLogout } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
 import { LoginCode } from './resets.tsx';
-import { rpc } from '../api/server.ts';
 
 export function SuspendDialog({ id }: { id: Id }) {
   const name = personName(id);
@@ -33,7 +33,10 @@ export function SuspendDialog({ id }: { id: Id }) {
           </p>
           <Effects
             lines={[
-              countSentence(plan.computers, 'login', ['on a computer or browser ends', 'on computers and browsers end']),
+              countSentence(plan.computers, 'login', [
+                'on a computer or browser ends',
+                'on computers and browsers end',
+              ]),
               countSentence(plan.suspended_links, 'link', [
                 'stops working for its visitors',
                 'stop working for their visitors',

@@ -2,14 +2,14 @@
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { listOfNames } from '../../render/people.ts';
+import { rpc } from '../api/server.ts';
 import { type Role, RoleSelect } from '../people/add-member.tsx';
 import { groupLabel, groupName, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
 import { PersonSelect } from './accounts.tsx';
 import { ActionDialog } from './action.tsx';
-import { countCopies, Effects, OnlyCopies, countSentence } from './effects.tsx';
+import { countCopies, countSentence, Effects, OnlyCopies } from './effects.tsx';
 import { InvitationPreview } from './invitation-effects.tsx';
-import { rpc } from '../api/server.ts';
 
 interface Membership {
   readonly groupId: Id;

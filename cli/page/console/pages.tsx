@@ -1,4 +1,5 @@
-// A listing of the console, which comes in pages. It is not polled: it loads when its query changes, and after each change.
+// A listing of the console, which comes in pages. It is not polled: it loads when its query changes, and after each
+// change.
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';

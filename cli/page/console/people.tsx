@@ -6,7 +6,7 @@ import type { Person } from '../../../codec/tracker/operator-rpc.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
 import { rpc } from '../api/server.ts';
-import { INVITATION_TTL_MS, CreatedInvitation } from '../people/invite.tsx';
+import { CreatedInvitation, INVITATION_TTL_MS } from '../people/invite.tsx';
 import { groupLabel } from '../state/names.ts';
 import { hrefTo } from '../state/page-state.ts';
 import { formatWhen } from '../widgets/when.ts';

@@ -1,11 +1,11 @@
 // The dialogs for a forgotten password and a lost phone. Their secrets are shown once.
 
 import type { Id } from '../../../codec/ids.ts';
+import { rpc } from '../api/server.ts';
 import { personLabel, personName } from '../state/names.ts';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { ActionDialog } from './action.tsx';
-import { Effects, ServerLogout, countSentence } from './effects.tsx';
-import { rpc } from '../api/server.ts';
+import { countSentence, Effects, ServerLogout } from './effects.tsx';
 
 /** Previews a reset as a suspension, which logs out the same computers. */
 const previewLogout = (id: Id) => rpc('operator_suspend', { user_id: id, dry_run: true });

@@ -1,12 +1,13 @@
-// The operator's console: its header and its tabs. The trackers check the role at every call, so hiding a tab protects nothing.
+// The operator's console: its header and its tabs. The trackers check the role at every call, so hiding a tab protects
+// nothing.
 import { useEffect } from 'preact/hooks';
 import { openAppSetUp } from '../people/app-set-up.tsx';
 import { NameButton } from '../people/display-name.tsx';
 import { Loading } from '../state/live.tsx';
 import { serverName } from '../state/names.ts';
 import { role } from '../state/operator.ts';
+import { currentRoute, hrefTo, userId } from '../state/page-state.ts';
 import { factorStatus } from '../state/second-factor.ts';
-import { hrefTo, currentRoute, userId } from '../state/page-state.ts';
 import { loadAccounts } from './accounts.tsx';
 import { closeAction, OpenedAction } from './action.tsx';
 import { AuditTab } from './audit.tsx';

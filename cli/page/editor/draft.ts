@@ -1,4 +1,5 @@
-// The text that a user is editing, and the version that it is based on. Nothing here changes the text, so no refusal can lose it.
+// The text that a user is editing, and the version that it is based on. Nothing here changes the text, so no refusal
+// can lose it.
 import { computed, type Signal, signal } from '@preact/signals';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -53,7 +54,10 @@ export class Draft {
     const name = lastNameOf(file.path);
     const bytes = await readBytes(await file.locate(), TEXT_BYTES_MAX + 1, null);
     if (bytes.length > TEXT_BYTES_MAX)
-      throw refusalError(`${name} is too large to edit here: the limit is ${formatSize(TEXT_BYTES_MAX)}`, USE_A_PROGRAM);
+      throw refusalError(
+        `${name} is too large to edit here: the limit is ${formatSize(TEXT_BYTES_MAX)}`,
+        USE_A_PROGRAM,
+      );
     const decoded = decodeText(bytes, false, chosen);
     const base = decoded && parseTextFile(bytes, decoded.encoding);
     if (!base) throw refusalError(`${name} has characters that this editor could damage`, USE_A_PROGRAM);

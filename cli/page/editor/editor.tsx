@@ -7,7 +7,7 @@ import { RequestError, UNREACHABLE } from '../api/server.ts';
 import { replaceViewedPath } from '../viewer/address.ts';
 import { textViewOf } from '../viewer/content.tsx';
 import { ENCODINGS } from '../viewer/formats/text.ts';
-import { ViewerMessage, useLoaded } from '../viewer/source.tsx';
+import { useLoaded, ViewerMessage } from '../viewer/source.tsx';
 import { Dialog, useModal } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { Notices, showNotice } from '../widgets/notices.tsx';
@@ -168,7 +168,12 @@ export function Editor({ draft, onLogIn, onClose }: EditorProps) {
 
 function Preview({ draft: { file, text } }: { draft: Draft }) {
   const shown = useLoaded(text.value, async () => ({
-    view: await textViewOf(file, { text: text.value, isCut: false }, previewKindOf(file.path), `Preview of ${file.path}`),
+    view: await textViewOf(
+      file,
+      { text: text.value, isCut: false },
+      previewKindOf(file.path),
+      `Preview of ${file.path}`,
+    ),
   }));
   return shown === null || shown instanceof Error ? <ViewerMessage problem={shown} /> : shown.view;
 }

@@ -1,4 +1,5 @@
-// Encodes single characters. Browsers write only UTF-8, so an older encoding's table is made by inverting their decoder.
+// Encodes single characters. Browsers write only UTF-8, so an older encoding's table is made by inverting their
+// decoder.
 
 /** Encodes one character. @returns undefined if the encoding lacks it. */
 export type Encoder = (character: string) => Iterable<number> | undefined;

@@ -3,6 +3,7 @@ import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
+import { rpc } from '../api/server.ts';
 import { Draft, refusalError } from '../editor/draft.ts';
 import { isEditing } from '../editor/editing.ts';
 import { openEditor } from '../editor/open-editor.tsx';
@@ -13,7 +14,6 @@ import { shownText } from '../viewer/content.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { viewedFileOf } from './viewed-file.ts';
-import { rpc } from '../api/server.ts';
 
 export function EditButton({ groupId, entry }: { groupId: Id; entry: EntryRow }) {
   const file = viewedFileOf(groupId, entry);
@@ -37,14 +37,20 @@ export function EditButton({ groupId, entry }: { groupId: Id; entry: EntryRow })
 async function requireUnlocked(group_id: Id, { path }: EntryRow): Promise<void> {
   const lock = (await rpc('list_locks', { group_id })).locks.find((one) => one.path === path);
   if (lock && lock.user_id !== userId.value)
-    throw refusalError(`${personName(lock.user_id)} has locked ${lastNameOf(path)}`, 'You can edit it once it is unlocked.');
+    throw refusalError(
+      `${personName(lock.user_id)} has locked ${lastNameOf(path)}`,
+      'You can edit it once it is unlocked.',
+    );
 }
 
 async function requireSynced(groupId: Id, { path, state, local_path }: EntryRow): Promise<void> {
   const name = lastNameOf(path);
   const { folders } = await rpc('list_folder_roots', {});
   if (!folders.some(({ group_id, mode }) => group_id === groupId && mode === 'two-way'))
-    throw refusalError(`${groupName(groupId)} is not synced with this computer`, 'Sync a folder to edit its files here.');
+    throw refusalError(
+      `${groupName(groupId)} is not synced with this computer`,
+      'Sync a folder to edit its files here.',
+    );
   if (state === 'ignored' || state === 'problem')
     throw refusalError(`${name} is not syncing`, 'Edit it with a program on this computer.');
   if (local_path === null || state === 'here' || state === 'outdated')

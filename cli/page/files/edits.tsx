@@ -1,10 +1,10 @@
 // The setting for who may change a group's files: their publishers, or every member.
 
 import type { Id } from '../../../codec/ids.ts';
-import { manages, userId } from '../state/page-state.ts';
-import { attempt } from '../widgets/notices.tsx';
 import { rpc } from '../api/server.ts';
 import { useQuery } from '../state/live.tsx';
+import { manages, userId } from '../state/page-state.ts';
+import { attempt } from '../widgets/notices.tsx';
 
 const REFRESH_MS = 5_000;
 

@@ -5,16 +5,16 @@ import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
+import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
 import { groupName } from '../state/names.ts';
+import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkButton } from './links.tsx';
-import { rpc } from '../api/server.ts';
-import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 
 export function NewFolderButton({ groupId, directory }: { groupId: Id; directory: string }) {
   const create = (name: string) => rpc('make_directory', { group_id: groupId, path: childOf(directory, name) });

@@ -5,7 +5,7 @@ import { isOpenable } from '../../../codec/http/file-types.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { rpc, request } from '../api/server.ts';
+import { request, rpc } from '../api/server.ts';
 import { directoryQuery, reloadListings, useListing } from '../state/listing.ts';
 import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';

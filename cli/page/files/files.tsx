@@ -1,5 +1,6 @@
 // The file manager: one directory or one search result, with its breadcrumb, sorting and selection.
 import { useEffect, useState } from 'preact/hooks';
+import { reasonTextForPage } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { isMostlyPictures, isPicture } from '../../../codec/http/pictures.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -7,11 +8,12 @@ import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { type Query, useListing, directoryQuery } from '../state/listing.ts';
+import { directoryQuery, type Query, useListing } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
 import { downloads, hrefTo, isInBanner } from '../state/page-state.ts';
 import { download, updateLocalCopy } from '../transfers/fetching.ts';
+import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 import { Icon, type IconName } from '../widgets/icons.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
 import { formatWhen } from '../widgets/when.ts';
@@ -19,10 +21,8 @@ import { EntryActions, NewFolderButton } from './entry-actions.tsx';
 import { type Sorting, SortMenu, Tile } from './grid.tsx';
 import { lockedBy } from './locks.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
-import { SpaceButtons, withDirectoriesBySize, CopiesBadge } from './space.tsx';
+import { CopiesBadge, SpaceButtons, withDirectoriesBySize } from './space.tsx';
 import { Thumbnail } from './thumbnail.tsx';
-import { reasonTextForPage } from '../../../codec/causes/causes.ts';
-import { downloadInBrowser } from '../transfers/gateway-transfers.ts';
 
 const LOCKS_MS = 3_000;
 const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
@@ -63,7 +63,11 @@ export function FileManager(props: FileManagerProps) {
   useEffect(() => setWords(''), [directory]);
   useEffect(() => setSelected(new Set()), [directory, words]);
   const isSearch = words.trim() !== '';
-  const query = { ...directoryQuery(directory), ...sorting, ...(isSearch && { scope: 'search' as const, text: words }) };
+  const query = {
+    ...directoryQuery(directory),
+    ...sorting,
+    ...(isSearch && { scope: 'search' as const, text: words }),
+  };
   const { listing, problem, showMore } = useListing(groupId, query);
   const locks = useQuery('list_locks', { group_id: groupId }, LOCKS_MS);
   const lockOf = (path: string) => locks.data?.locks.find((lock) => lock.path === path);

@@ -1,4 +1,5 @@
-// A listing as tiles with thumbnails. A link's page has the same markup and grid.css (daemon/gateway/http/link-pages.ts).
+// A listing as tiles with thumbnails. A link's page has the same markup and grid.css
+// (daemon/gateway/http/link-pages.ts).
 import type { ComponentChildren } from 'preact';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';

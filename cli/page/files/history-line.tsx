@@ -3,13 +3,13 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import type { Activity } from '../../../codec/tracker/activity-rpc.ts';
+import type { FeedLine } from '../../render/activity-feed.ts';
 import { type Burst, burstsOf, describeBurst, textAroundPath } from '../../render/bursts.ts';
 import { personLabel } from '../state/names.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { EntryLink } from './entry-link.tsx';
 import { isUndoable } from './undo.tsx';
-import type { FeedLine } from '../../render/activity-feed.ts';
 
 const FILES_PER_STEP = 50;
 

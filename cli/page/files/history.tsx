@@ -13,7 +13,7 @@ import { Icon } from '../widgets/icons.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
 import { LinkedFile } from './entry-link.tsx';
-import { HistoryLine, activityKeyOf } from './history-line.tsx';
+import { activityKeyOf, HistoryLine } from './history-line.tsx';
 import { RewindDialog, Snapshots } from './rewind.tsx';
 import { UndoDialog } from './undo.tsx';
 
@@ -132,7 +132,12 @@ function Changes({ groupId, person, directory, canEdit, onAuthors }: ChangesProp
       )}
       <ol class="changes">
         {shown?.lines.map((line) => (
-          <HistoryLine key={activityKeyOf(line.rows[0]!)} groupId={groupId} line={line} actions={canEdit ? actions : null} />
+          <HistoryLine
+            key={activityKeyOf(line.rows[0]!)}
+            groupId={groupId}
+            line={line}
+            actions={canEdit ? actions : null}
+          />
         ))}
       </ol>
       {shown?.hasOlder && (

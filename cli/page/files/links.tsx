@@ -2,13 +2,29 @@
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import type { CreatedLink } from '../../../codec/control/link-control.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { LINK_DAYS_DEFAULT, LINK_TTL_MS_MAX, LINK_UPLOAD_BYTES_DEFAULT, LINK_UPLOAD_FILES_DEFAULT } from '../../../codec/limits.ts';
+import {
+  LINK_DAYS_DEFAULT,
+  LINK_TTL_MS_MAX,
+  LINK_UPLOAD_BYTES_DEFAULT,
+  LINK_UPLOAD_FILES_DEFAULT,
+} from '../../../codec/limits.ts';
 import { DAY_MS } from '../../../codec/time.ts';
 import type { LinkMakers, LinkMode, LinkRow } from '../../../codec/tracker/link-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { audienceOf, describeLink, describeLinkProblem, describeReceived, describeSize, disclosureWarnings, reachNotes, LINK_MAKER_LABELS } from '../../render/links.ts';
+import {
+  audienceOf,
+  describeLink,
+  describeLinkProblem,
+  describeReceived,
+  describeSize,
+  disclosureWarnings,
+  LINK_MAKER_LABELS,
+  reachNotes,
+} from '../../render/links.ts';
 import { lastNameOf } from '../../render/paths.ts';
+import { rpc } from '../api/server.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { manages, userId } from '../state/page-state.ts';
@@ -17,8 +33,6 @@ import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { ShownSecret } from '../widgets/shown-secret.tsx';
 import { useSubmit } from '../widgets/submit.ts';
-import type { CreatedLink } from '../../../codec/control/link-control.ts';
-import { rpc } from '../api/server.ts';
 
 const REFRESH_MS = 5_000;
 /** The poll interval of the list with `check`, for which the trackers read the files of each fixed link. */
@@ -132,9 +146,10 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
   const allow = (makers: LinkMakers) =>
-    attempt(() => rpc('allow_links', { group_id, allow: makers }), `${LINK_MAKER_LABELS[makers]} may make links now.`).then(
-      refresh,
-    );
+    attempt(
+      () => rpc('allow_links', { group_id, allow: makers }),
+      `${LINK_MAKER_LABELS[makers]} may make links now.`,
+    ).then(refresh);
   return (
     <div class="links">
       {answer.links.length === 0 && (

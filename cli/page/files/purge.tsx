@@ -1,17 +1,17 @@
 // Purging a row of the Trash. The button appears only once the dialog has shown what is deleted and what stays.
 import { useEffect, useState } from 'preact/hooks';
 import type { TrashRow } from '../../../codec/control/browse-api.ts';
+import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { plural } from '../../render/numbers.ts';
 import { isGateway } from '../api/mode.ts';
-import { request, type RequestError, rpc } from '../api/server.ts';
+import { type RequestError, request, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
-import type { PurgeResult } from '../../../codec/control/purge-api.ts';
 
 const LISTED_MAX = 5;
 

@@ -1,18 +1,18 @@
 // Rewinds the group after a preview of the effect, and lists and takes snapshots.
 import { useEffect, useState } from 'preact/hooks';
+import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Moment, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
 import { ConfirmButton, Dialog, DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
-import { attempt, showNotice, showErrorNotice } from '../widgets/notices.tsx';
+import { attempt, showErrorNotice, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
-import type { RewindResult } from '../../../codec/control/rewind-api.ts';
-import { type RequestError, rpc } from '../api/server.ts';
 
 interface RewindProps {
   readonly groupId: Id;

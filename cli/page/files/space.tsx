@@ -1,18 +1,18 @@
 // What this computer keeps of a group, and how many copies its files have.
 import { useEffect } from 'preact/hooks';
+import { reasonTextForPage } from '../../../codec/causes/causes.ts';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { copyWarnings } from '../../render/copies.ts';
 import { freedText } from '../../render/freed.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { rpc } from '../api/server.ts';
 import { reloadListings } from '../state/listing.ts';
+import { useQuery } from '../state/live.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
-import { reasonTextForPage } from '../../../codec/causes/causes.ts';
-import { rpc } from '../api/server.ts';
-import { useQuery } from '../state/live.tsx';
 
 const COPIES_MS = 5_000;
 

@@ -4,8 +4,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import { mayHaveThumbnail, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { FileIcon } from '../widgets/file-icon.tsx';
 import { rpc } from '../api/server.ts';
+import { FileIcon } from '../widgets/file-icon.tsx';
 
 /** The most concurrent requests. A browser has six connections to a server, and the page needs the others. */
 const AT_ONCE = 3;
@@ -40,7 +40,10 @@ export function Thumbnail({ groupId, entry }: { groupId: Id; entry: EntryRow }) 
   );
 }
 
-/** Runs `work` until it has succeeded, but begins it only while the element is near the screen. @returns a function that stops it. */
+/**
+ * Runs `work` until it has succeeded, but begins it only while the element is near the screen.
+ * @returns a function that stops it.
+ */
 function whenNear(element: Element, work: (signal: AbortSignal) => Promise<void>): () => void {
   const stopped = new AbortController();
   const job = async (): Promise<void> => {

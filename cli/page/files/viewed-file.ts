@@ -2,11 +2,11 @@
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { request, rpc } from '../api/server.ts';
-import { hrefTo } from '../state/page-state.ts';
-import { resolveRelative } from '../viewer/formats/relative-path.ts';
-import type { ViewedFile, ReferencedFile } from '../viewer/source.tsx';
 import { directoryQuery } from '../state/listing.ts';
+import { hrefTo } from '../state/page-state.ts';
 import { viewerUrlOf } from '../viewer/address.ts';
+import { resolveRelative } from '../viewer/formats/relative-path.ts';
+import type { ReferencedFile, ViewedFile } from '../viewer/source.tsx';
 
 export function viewedFileOf(group_id: Id, entry: EntryRow): ViewedFile {
   const { path, size, changed_at, file } = entry;

@@ -47,7 +47,9 @@ export function ConflictDialog({ groupId, path, original, onResolved, onClose }:
     setIsBusy(true);
     await attempt(async () => {
       const kept = await rpc('resolve_conflict', { group_id: groupId, path, keep });
-      showNotice(keep === 'both' ? `Kept both. The copy is now ${kept.path}.` : `Resolved the conflict in ${original}.`);
+      showNotice(
+        keep === 'both' ? `Kept both. The copy is now ${kept.path}.` : `Resolved the conflict in ${original}.`,
+      );
       reloadListings();
       onResolved();
       onClose();

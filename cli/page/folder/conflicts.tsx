@@ -4,9 +4,9 @@ import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf } from '../../render/paths.ts';
 import { groupName } from '../state/names.ts';
 import { lazy } from '../viewer/lazy.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
-import { CardList } from '../widgets/card-list.tsx';
 
 /** Loaded lazily, since it uses the viewer's code. */
 const ConflictDialog = lazy(async () => (await import('./conflict.tsx')).ConflictDialog);

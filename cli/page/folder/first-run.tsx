@@ -2,18 +2,18 @@
 import { effect, signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 import type { AtLogin } from '../../desktop/web/responses.ts';
-import { request, RequestError, rpc } from '../api/server.ts';
+import { RequestError, request, rpc } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { Loading } from '../state/live.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
-import { computer, groups, groupsProblem, refreshDaemon, refreshGroups, navigate } from '../state/page-state.ts';
+import { computer, groups, groupsProblem, navigate, refreshDaemon, refreshGroups } from '../state/page-state.ts';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderField } from './folder-field.tsx';
 import { inHome, proposeTopFolder, TopFolderField } from './top-folder.tsx';
-import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 
 export const NOT_AT_LOGIN = 'After a restart, nothing syncs until you open mini-torrent.';
 /** Holds the unfinished step, so that closing the tab does not skip starting at login. */
@@ -40,7 +40,10 @@ export function followFirstRun(): void {
   effect(() => localStorage.setItem(STORAGE_KEY, firstRun.value?.step ?? ''));
 }
 
-/** Runs a login, and begins the set-up unless the user has a folder here. @param logIn returns the group that it has joined. */
+/**
+ * Runs a login, and begins the set-up unless the user has a folder here.
+ * @param logIn returns the group that it has joined.
+ */
 export async function logInAndSetUp(
   user: { user_id: Id; password: string },
   logIn: () => Promise<string | null>,

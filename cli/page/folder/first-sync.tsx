@@ -1,15 +1,23 @@
-// The question before a directory becomes a group's folder: how its files compare with the group's, and who will get them.
+// The question before a directory becomes a group's folder: how its files compare with the group's, and who will get
+// them.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
+import type { DirectoryComparison, FirstSyncPreview } from '../../../codec/control/preview-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { comparisonNotes, describeFinding, firstFetchText, firstSyncWarnings, gitignoreOffer, selectionOfferText } from '../../render/first-sync.ts';
+import {
+  comparisonNotes,
+  describeFinding,
+  firstFetchText,
+  firstSyncWarnings,
+  gitignoreOffer,
+  selectionOfferText,
+} from '../../render/first-sync.ts';
+import { rpc } from '../api/server.ts';
 import { groupName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { choose } from '../widgets/question.tsx';
-import type { DirectoryComparison, FirstSyncPreview } from '../../../codec/control/preview-api.ts';
-import { rpc } from '../api/server.ts';
 
 interface Question {
   readonly groupId: Id;

@@ -2,13 +2,14 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/control/folder-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { matchesText, noMatchText, ruleRemovalWarning, normalizeRuleSeparators } from '../../render/ignore-rules.ts';
+import { matchesText, noMatchText, normalizeRuleSeparators, ruleRemovalWarning } from '../../render/ignore-rules.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
+import { rpc } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
 import { LastCopies } from '../state/last-copies.tsx';
-import { useListing, directoryQuery } from '../state/listing.ts';
+import { directoryQuery, useListing } from '../state/listing.ts';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
@@ -17,7 +18,6 @@ import { attempt } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import type { SyncedFolder } from './team-folder.tsx';
-import { rpc } from '../api/server.ts';
 
 const REFRESH_MS = 10_000;
 
@@ -149,8 +149,11 @@ function ruleOf(typed: string, root: string | null): string {
 async function confirmLifting(groupId: Id, pattern: string): Promise<boolean> {
   const choices = ['Go back', 'Share them'];
   return (
-    (await choose(`Share the files that match ${pattern}?`, ruleRemovalWarning(groupName(groupId), [pattern]), choices)) ===
-    choices[1]
+    (await choose(
+      `Share the files that match ${pattern}?`,
+      ruleRemovalWarning(groupName(groupId), [pattern]),
+      choices,
+    )) === choices[1]
   );
 }
 

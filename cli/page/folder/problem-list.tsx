@@ -3,12 +3,12 @@ import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
 import { parentOf } from '../../render/paths.ts';
 import { request, rpc } from '../api/server.ts';
+import { directoryHref } from '../files/files.tsx';
 import { useLinks } from '../files/links.tsx';
-import { refreshGroups, navigate } from '../state/page-state.ts';
+import { navigate, refreshGroups } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { type FolderProps, MissingFolderButtons } from './locate.tsx';
-import { directoryHref } from '../files/files.tsx';
 import type { FolderProblem } from './problems.ts';
 
 const SHOWN_AT_FIRST = 3;
@@ -59,7 +59,11 @@ function Files({ groupId, paths }: { groupId: Id; paths: readonly string[] }) {
   );
 }
 
-function RemedyButton({ problem: { remedy, files }, folder, onChanged }: FolderProps & { readonly problem: FolderProblem }) {
+function RemedyButton({
+  problem: { remedy, files },
+  folder,
+  onChanged,
+}: FolderProps & { readonly problem: FolderProblem }) {
   const { group_id } = folder;
   const reveal = () =>
     attempt(() => request('POST', '/reveal', { body: JSON.stringify({ group_id, path: files[0] }) }));

@@ -1,10 +1,14 @@
 // A synced folder's status line, with what needs a decision, and the offer to start syncing.
 import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
+import { formatHeldChanges } from '../../../codec/control/hold-text.ts';
 import type { Id } from '../../../codec/ids.ts';
+import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { DEVICE_REASONS } from '../../render/folder-status.ts';
 import { formatSize } from '../../render/numbers.ts';
+import { rpc } from '../api/server.ts';
+import { useQuery } from '../state/live.tsx';
 import { groupName, personName } from '../state/names.ts';
 import { shortPath } from '../transfers/fetching.ts';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
@@ -14,13 +18,9 @@ import { formatWhen } from '../widgets/when.ts';
 import { Conflicts } from './conflicts.tsx';
 import { useFirstSync } from './first-sync.tsx';
 import { FolderChooser } from './folder-field.tsx';
-import { WaitingFiles } from './waiting-files.tsx';
-import { formatHeldChanges } from '../../../codec/control/hold-text.ts';
-import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
-import { rpc } from '../api/server.ts';
-import { useQuery } from '../state/live.tsx';
 import { ProblemList } from './problem-list.tsx';
-import { folderSummaryOf, type FolderProblem } from './problems.ts';
+import { type FolderProblem, folderSummaryOf } from './problems.ts';
+import { WaitingFiles } from './waiting-files.tsx';
 
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import { formatSize } from '../../render/numbers.ts';
-import { rpc, request } from '../api/server.ts';
+import { request, rpc } from '../api/server.ts';
 import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';

@@ -10,7 +10,7 @@ import { TrashView } from '../files/trash.tsx';
 import { IgnoreRules } from '../folder/folder-settings.tsx';
 import { PeopleView } from '../people/people.tsx';
 import { groupName } from '../state/names.ts';
-import { downloads, isNonMember, manages, currentRoute, requestCounts } from '../state/page-state.ts';
+import { currentRoute, downloads, isNonMember, manages, requestCounts } from '../state/page-state.ts';
 import { sendPicked, useDrop } from '../transfers/share.tsx';
 import { GroupHead, NotMember, Tab } from '../views/group.tsx';
 import { Icon } from '../widgets/icons.tsx';

@@ -1,4 +1,5 @@
-// The invitation whose web address has opened the page. Its code is in the fragment, and leaves the address bar and the tab's history at once.
+// The invitation whose web address has opened the page. Its code is in the fragment, and leaves the address bar and the
+// tab's history at once.
 import { signal } from '@preact/signals';
 import { RequestError, rpc } from '../api/server.ts';
 import { currentRoute } from '../state/page-state.ts';

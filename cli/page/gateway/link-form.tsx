@@ -1,4 +1,5 @@
-// The script of an upload link's page. The form works without it; with it, files go through the upload queue, and can be dropped.
+// The script of an upload link's page. The form works without it; with it, files go through the upload queue, and can
+// be dropped.
 import { render } from 'preact';
 import { RequestError } from '../api/server.ts';
 import {

@@ -1,6 +1,6 @@
-// The script of a link's listing and of a file's page. Both work without it. It opens the viewer for each `<a data-view="name">`, and
-// fetches the viewer's code only then.
-import { openViewer, viewedPath, replaceViewedPath } from '../viewer/address.ts';
+// The script of a link's listing and of a file's page. Both work without it. It opens the viewer for each `<a
+// data-view="name">`, and fetches the viewer's code only then.
+import { openViewer, replaceViewedPath, viewedPath } from '../viewer/address.ts';
 import { NOT_LOADED, withStyles } from '../viewer/load.ts';
 
 let hasViewer = false;

@@ -1,7 +1,8 @@
-// The viewer on a link's page. It learns the files from the anchors of the link's pages, so it can show nothing that they do not offer.
+// The viewer on a link's page. It learns the files from the anchors of the link's pages, so it can show nothing that
+// they do not offer.
 import { render } from 'preact';
 import { resolveRelative } from '../viewer/formats/relative-path.ts';
-import { type ReferencedFile, noPreview, readBytes, type ViewedFile } from '../viewer/source.tsx';
+import { noPreview, type ReferencedFile, readBytes, type ViewedFile } from '../viewer/source.tsx';
 import { Viewer } from '../viewer/viewer.tsx';
 import { maskBidiInViews } from '../widgets/mask-bidi.ts';
 

@@ -1,14 +1,14 @@
 // The gateway's first view: log in, or create an account with an invitation.
 import { useEffect, useState } from 'preact/hooks';
 import { groupIdsOf, invitationSentence, listOfNames } from '../../render/people.ts';
-import { rpc, request } from '../api/server.ts';
+import { request, rpc } from '../api/server.ts';
 import { checkGeneratedPassword } from '../state/generated-password.ts';
 import { groupLabel, personLabel, serverName } from '../state/names.ts';
-import { navigate, groups, isNonMember, refreshGroups, userId } from '../state/page-state.ts';
+import { groups, isNonMember, navigate, refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
-import { ForgottenPassword, rethrowWithCaseHint, PasswordField } from '../widgets/passwords.tsx';
+import { ForgottenPassword, PasswordField, rethrowWithCaseHint } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { canRunProgram, GetProgram } from './get-program.tsx';

@@ -1,7 +1,15 @@
 // The browser's login at a gateway. The page cannot read the cookie, so it queries the gateway for the user.
 import type { PageSession } from '../../../codec/control/page-api.ts';
 import { RequestError, request } from '../api/server.ts';
-import { downloads, gatewaySession, startPolling, refreshGroups, setIfNew, connectionProblem, userId } from '../state/page-state.ts';
+import {
+  connectionProblem,
+  downloads,
+  gatewaySession,
+  refreshGroups,
+  setIfNew,
+  startPolling,
+  userId,
+} from '../state/page-state.ts';
 import { showErrorNotice } from '../widgets/notices.tsx';
 import { takeInvitation } from './invitation.ts';
 

@@ -1,12 +1,12 @@
 // Adds somebody who has an account to a group: a colleague from the list, or any account by its user name.
 import { useEffect, useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import { rpc } from '../api/server.ts';
 import { colleagues, groupLabel, personLabel, personName, refreshNames } from '../state/names.ts';
 import { refreshGroups } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { rpc } from '../api/server.ts';
 
 const ROLES = {
   member: 'Member: adds and changes files',

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { orNull } from '../../../codec/or-null.ts';
 import { announcementsOf } from '../../render/people.ts';
 import { groupName } from '../state/names.ts';
-import { groups, hrefTo, currentRoute, userId } from '../state/page-state.ts';
+import { currentRoute, groups, hrefTo, userId } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 
 export function AdditionsBanner() {

@@ -2,8 +2,8 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { rpc } from '../api/server.ts';
-import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { userId } from '../state/page-state.ts';
+import { factorStatus, refreshFactor } from '../state/second-factor.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { PasswordField } from '../widgets/passwords.tsx';

@@ -3,19 +3,19 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ComputerRow, SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { Id } from '../../../codec/ids.ts';
-import { onlyCopiesSentence, presenceOf, computerLabelOf, returnConditionText } from '../../render/computers.ts';
+import { computerLabelOf, onlyCopiesSentence, presenceOf, returnConditionText } from '../../render/computers.ts';
 import { isGateway } from '../api/mode.ts';
+import { rpc } from '../api/server.ts';
 import { CopyList } from '../state/last-copies.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel, personName } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
+import { CardList } from '../widgets/card-list.tsx';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { formatWhen } from '../widgets/when.ts';
 import { AppPasswords } from './app-passwords.tsx';
-import { rpc } from '../api/server.ts';
-import { CardList } from '../widgets/card-list.tsx';
 
 const COMPUTERS_MS = 5_000;
 
@@ -124,8 +124,8 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
     <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
       <p>
         {isOwn ? 'It will be logged out.' : `It will lose access to ${groupName(groupId!)}.`} Its files no longer count
-        as copies until {returnConditionText(computer, 'somebody logs in on it again')}. The files on its disk stay there. App
-        passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
+        as copies until {returnConditionText(computer, 'somebody logs in on it again')}. The files on its disk stay
+        there. App passwords made on it{isOwn ? '' : ' for this group'} stop working. Links made on it
         {isOwn ? '' : ' in this group'} are suspended if they show later changes or take uploads.
       </p>
       {!isOwn && (

@@ -7,7 +7,7 @@ import { RequestError, rpc } from '../api/server.ts';
 import { setGeneratedPassword } from '../state/generated-password.ts';
 import { userId } from '../state/page-state.ts';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
-import { type RequestWrapper, PasswordField, requireNewPassword } from '../widgets/passwords.tsx';
+import { PasswordField, type RequestWrapper, requireNewPassword } from '../widgets/passwords.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 
 interface Props {

@@ -3,12 +3,12 @@ import type { Id } from '../../../codec/ids.ts';
 import type { InvitationRow } from '../../../codec/tracker/people-api.ts';
 import { plural } from '../../render/numbers.ts';
 import { groupIdsOf, listOfNames } from '../../render/people.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { groupLabel, personLabel } from '../state/names.ts';
 import { userId } from '../state/page-state.ts';
+import { CardList } from '../widgets/card-list.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import { Some } from '../widgets/card-list.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 interface InvitationListProps {
@@ -20,11 +20,11 @@ interface InvitationListProps {
 
 export function InvitationList({ rows, groupId, onRevoked }: InvitationListProps) {
   const revoke = async (invitation_id: string): Promise<void> => {
-    if (await attempt(() => ask('revoke_invitation', { invitation_id }), 'This invitation no longer works.'))
+    if (await attempt(() => rpc('revoke_invitation', { invitation_id }), 'This invitation no longer works.'))
       onRevoked(invitation_id);
   };
   return (
-    <Some rows={rows}>
+    <CardList rows={rows}>
       {(row) => (
         <li key={row.invitation_id}>
           <Icon name="people" />
@@ -44,7 +44,7 @@ export function InvitationList({ rows, groupId, onRevoked }: InvitationListProps
           </button>
         </li>
       )}
-    </Some>
+    </CardList>
   );
 }
 

@@ -1,4 +1,5 @@
-// An invitation to one or more groups, as text and as a QR code: its web address where there is a gateway, and its code.
+// An invitation to one or more groups, as text and as a QR code: its web address where there is a gateway, and its
+// code.
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Id } from '../../../codec/ids.ts';

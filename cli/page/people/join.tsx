@@ -5,12 +5,12 @@ import type { Id } from '../../../codec/ids.ts';
 import type { OpenedInvitation } from '../../../codec/tracker/people-api.ts';
 import { invitationSentence } from '../../render/people.ts';
 import { isGateway } from '../api/mode.ts';
-import { RequestError, rpc, request } from '../api/server.ts';
+import { RequestError, request, rpc } from '../api/server.ts';
 import { logInAndSetUp } from '../folder/first-run.tsx';
 import { navigate, refreshDaemon, refreshGroups, userId } from '../state/page-state.ts';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt, clearErrorNotices } from '../widgets/notices.tsx';
-import { rethrowWithCaseHint, PasswordField, weaknessOf } from '../widgets/passwords.tsx';
+import { PasswordField, rethrowWithCaseHint, weaknessOf } from '../widgets/passwords.tsx';
 import { type Proof, useSecondProof } from '../widgets/second-proof.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 

@@ -2,10 +2,10 @@
 import type { Id } from '../../../codec/ids.ts';
 import { lastMemberSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
-import { ask } from '../api/server.ts';
+import { rpc } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
 import { groupLabel, groupName } from '../state/names.ts';
-import { go, refreshGroups, userId } from '../state/page-state.ts';
+import { navigate, refreshGroups, userId } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt } from '../widgets/notices.tsx';
 
@@ -23,9 +23,9 @@ function LeaveDialog({ groupId, isLastMember, isStored, onClose }: LeaveProps & 
   const leave = async (): Promise<void> => {
     onClose();
     const done = `You left ${groupName(groupId)}.${isLastMember ? ' The group has ended.' : ''}`;
-    if (!(await attempt(() => ask('leave_group', { group_id: groupId }), done))) return;
+    if (!(await attempt(() => rpc('leave_group', { group_id: groupId }), done))) return;
     await refreshGroups();
-    go();
+    navigate();
   };
   return (
     <Dialog title="Leave group" onClose={onClose}>

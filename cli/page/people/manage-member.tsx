@@ -7,13 +7,13 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { lastGroupSentence } from '../../render/accounts.ts';
 import { plural } from '../../render/numbers.ts';
 import { listOfNames } from '../../render/people.ts';
+import { rpc } from '../api/server.ts';
 import { LastCopies } from '../state/last-copies.tsx';
+import { useQuery } from '../state/live.tsx';
 import { groupName } from '../state/names.ts';
 import { refreshGroups } from '../state/page-state.ts';
 import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { attempt, showErrorNotice } from '../widgets/notices.tsx';
-import { rpc } from '../api/server.ts';
-import { useQuery } from '../state/live.tsx';
 
 const INVITATIONS_MS = 5_000;
 
@@ -49,7 +49,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       // This kind of notice stays until it is closed.
       if ('was_last_group' in answered) showErrorNotice(lastGroupSentence(user_id));
       const revoked = answered.revoked_invitations?.length;
-      if (revoked) tellFailed(`Revoked ${plural(revoked, 'invitation')} that ${name} had used.`);
+      if (revoked) showErrorNotice(`Revoked ${plural(revoked, 'invitation')} that ${name} had used.`);
       if (answered.still_in) showErrorNotice(`${name} is still in ${listOfNames(answered.still_in.map(groupName))}.`);
     };
     if (!(await attempt(send, done))) return;

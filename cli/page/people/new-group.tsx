@@ -1,15 +1,15 @@
 // Creates a team group. The dialog asks for a name, and proposes the id from it.
 import { useState } from 'preact/hooks';
 import type { Id } from '../../../codec/ids.ts';
+import { normalizeDisplayName } from '../../../codec/text/display-name.ts';
 import { proposedId } from '../../../codec/text/proposed-id.ts';
-import { groups, refreshGroups, navigate } from '../state/page-state.ts';
+import { RequestError, rpc } from '../api/server.ts';
+import { groups, navigate, refreshGroups } from '../state/page-state.ts';
 import { DialogButton, FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { NameField } from '../widgets/name-field.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { DisplayNameField } from './display-name.tsx';
-import { normalizeDisplayName } from '../../../codec/text/display-name.ts';
-import { RequestError, rpc } from '../api/server.ts';
 
 export function NewGroup() {
   const text = (

@@ -2,8 +2,11 @@
 
 import type { Id } from '../../../codec/ids.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
+import { rpc } from '../api/server.ts';
+import { EditRightsSetting } from '../files/edits.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
-import { refreshGroups, userId, navigate } from '../state/page-state.ts';
+import { refreshGroups, userId } from '../state/page-state.ts';
+import { CardList } from '../widgets/card-list.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { AddMemberButton } from './add-member.tsx';
 import { Computers } from './computers.tsx';
@@ -12,9 +15,6 @@ import { InvitationList } from './invitation-list.tsx';
 import { InviteButton } from './invite.tsx';
 import { LeaveButton } from './leave-group.tsx';
 import { ManageButton } from './manage-member.tsx';
-import { rpc } from '../api/server.ts';
-import { EditRightsSetting } from '../files/edits.tsx';
-import { CardList } from '../widgets/card-list.tsx';
 
 const PEOPLE_MS = 3_000;
 
@@ -62,7 +62,12 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
           </li>
         )}
       </CardList>
-      <EditRightsSetting groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
+      <EditRightsSetting
+        groupId={groupId}
+        isManager={isManager}
+        everyone={answer.everyone_edits === true}
+        onChanged={refresh}
+      />
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">

@@ -1,8 +1,8 @@
 // Whether the user has logged in on this page with a password that an operator has generated.
 import { signal } from '@preact/signals';
 import type { Id } from '../../../codec/ids.ts';
-import { userId } from './page-state.ts';
 import { RequestError, rpc } from '../api/server.ts';
+import { userId } from './page-state.ts';
 
 /**
  * Holds the user's name, so that reloading the page does not skip the change. After a script's login there is no

@@ -6,8 +6,8 @@ import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import { setIfNew, startPolling } from './page-state.ts';
 import { RequestError, rpc } from '../api/server.ts';
+import { setIfNew, startPolling } from './page-state.ts';
 
 type Listing = Result<ControlApi, 'list_entries'>;
 export type Query = Omit<EntryQuery, 'after'>;

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Params, Result } from '../../../codec/wire/rpc-types.ts';
-import { RequestError, createPoller } from '../api/server.ts';
+import { createPoller, RequestError } from '../api/server.ts';
 import { isInBanner, startPolling } from './page-state.ts';
 
 /** Slow queries are repeated less often, so that they take at most a tenth of the time. */

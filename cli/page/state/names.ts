@@ -4,7 +4,7 @@ import type { Id } from '../../../codec/ids.ts';
 import { type DisplayName, nameWithId } from '../../../codec/text/display-name.ts';
 import { isGateway } from '../api/mode.ts';
 import { request, rpc } from '../api/server.ts';
-import { groups, setIfNew, userId, startPolling } from './page-state.ts';
+import { groups, setIfNew, startPolling, userId } from './page-state.ts';
 
 /** Names seldom change, and the page's own changes refresh them at once. */
 const NAMES_MS = 30_000;

@@ -4,8 +4,8 @@ import { isPolicyAdvice } from '../../../codec/causes/server-warnings.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { RequestError, rpc } from '../api/server.ts';
+import { setIfNew, startPolling, userId } from './page-state.ts';
 import { factorStatus } from './second-factor.ts';
-import { startPolling, setIfNew, userId } from './page-state.ts';
 
 const ROLE_MS = 60_000;
 const HEALTH_MS = 10_000;

@@ -7,7 +7,7 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import type { Computer } from '../../desktop/web/responses.ts';
 import { pathOf } from '../../render/paths.ts';
 import { isGateway } from '../api/mode.ts';
-import { request, RequestError, rpc, createPoller, takeKeyFromUrl } from '../api/server.ts';
+import { createPoller, RequestError, request, rpc, takeKeyFromUrl } from '../api/server.ts';
 import { showNotice } from '../widgets/notices.tsx';
 
 type Status = Result<ControlApi, 'status'>;
@@ -29,7 +29,9 @@ export const downloads = signal<readonly DownloadRow[]>([]);
 /** Why the daemon or the page's server does not respond; null while it does. */
 export const connectionProblem = signal<RequestError | null>(null);
 export const userId = computed(() => (status.value ?? gatewaySession.value)?.user_id ?? null);
-export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && connectionProblem.value === null);
+export const isLoading = computed(
+  () => (status.value ?? gatewaySession.value) === null && connectionProblem.value === null,
+);
 /** The number of consecutive polls without a leader. One or two are just an election. */
 const leaderless = signal(0);
 /** Whether the daemon or the gateway has no tracker, or none with a quorum. */

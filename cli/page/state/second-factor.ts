@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { rpc } from '../api/server.ts';
-import { startPolling, setIfNew, userId } from './page-state.ts';
+import { setIfNew, startPolling, userId } from './page-state.ts';
 
 const STATUS_MS = 60_000;
 

@@ -1,4 +1,5 @@
-// Plans a drop on a group's directory: equal files are skipped, and one question decides about all others whose name is taken.
+// Plans a drop on a group's directory: equal files are skipped, and one question decides about all others whose name is
+// taken.
 
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -119,7 +120,10 @@ function skipOfEqual({ state, file }: EntryRow): Skip | null {
   return file!.copies > 0 ? EQUAL_OFFLINE : null;
 }
 
-/** Prompts for what to do with the files whose names are taken. @throws RequestError STOPPED if the dialog is closed. */
+/**
+ * Prompts for what to do with the files whose names are taken.
+ * @throws RequestError STOPPED if the dialog is closed.
+ */
 async function askAbout(taken: readonly Taken[]): Promise<'skip' | 'replace' | 'keep'> {
   const them = taken.length === 1 ? 'it' : 'them';
   const lines = taken.slice(0, LISTED_MAX).map(({ entry: { path, editor, changed_at } }) => {
@@ -178,7 +182,8 @@ class Listing {
 
   async find(path: string): Promise<EntryRow | null> {
     const isKnown = this.#exact.has(path) || this.#whole.has(parentOf(path)) || (await this.#isMissing(parentOf(path)));
-    if (!isKnown) this.#exact.set(path, (await this.#list({ ...directoryQuery(path), scope: 'entry' })).entries[0] ?? null);
+    if (!isKnown)
+      this.#exact.set(path, (await this.#list({ ...directoryQuery(path), scope: 'entry' })).entries[0] ?? null);
     return this.#exact.get(path) ?? this.#similar.get(folded(path)) ?? null;
   }
 

@@ -2,10 +2,10 @@
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { fileNameOf, lastNameOf, pathOf } from '../../render/paths.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { computer, refreshDaemon } from '../state/page-state.ts';
 import { attempt, showNotice } from '../widgets/notices.tsx';
 import { choose } from '../widgets/question.tsx';
-import { RequestError, rpc } from '../api/server.ts';
 
 /** The most numbered copies of one name. */
 const COPIES_MAX = 99;

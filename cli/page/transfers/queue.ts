@@ -1,5 +1,5 @@
-// The upload queue of every page: one row for each file. A destination plans a batch and sends a file (to-gateway.ts, to-computer.ts);
-// the queue owns the order, the waiting during a gap, and the retries.
+// The upload queue of every page: one row for each file. A destination plans a batch and sends a file (to-gateway.ts,
+// to-computer.ts); the queue owns the order, the waiting during a gap, and the retries.
 //
 //   checking ──▶ waiting ──▶ sending ⇄ paused        skipped, sent: final
 //      ╰─▶ skipped              ╰─▶ sent              failed, stopped: from any other state, until a retry
@@ -11,7 +11,10 @@ import { RequestError, STOPPED, UNREACHABLE } from '../api/server.ts';
 import { groupBy } from './group-by.ts';
 import { keepAwake } from './wake-lock.ts';
 
-/** Up to this size, files are sent side by side. A larger one goes alone, so that it never displaces another's reservation. */
+/**
+ * Up to this size, files are sent side by side. A larger one goes alone, so that it never displaces another's
+ * reservation.
+ */
 export const SMALL_BYTES_MAX = 2 ** 20;
 const SMALL_AT_ONCE = 4;
 /** The code of an error after which a task is repeated. */
@@ -51,7 +54,11 @@ export interface Task {
 /** Retries a request for as long as it fails with a temporary error. */
 export type RetryRequest = <T>(work: () => Promise<T>) => Promise<T>;
 /** Plans a batch: returns a task or a skip reason for each item. */
-export type Plan<I> = (items: readonly I[], persist: RetryRequest, signal: AbortSignal) => Promise<readonly (Task | Skip)[]>;
+export type Plan<I> = (
+  items: readonly I[],
+  persist: RetryRequest,
+  signal: AbortSignal,
+) => Promise<readonly (Task | Skip)[]>;
 
 interface Batch {
   readonly plan: Plan<never>;

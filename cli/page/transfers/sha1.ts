@@ -1,4 +1,5 @@
-// SHA-1 (FIPS 180-4) of a file of any size, to compare it with a group's listing. Web Crypto hashes only what fits the memory.
+// SHA-1 (FIPS 180-4) of a file of any size, to compare it with a group's listing. Web Crypto hashes only what fits the
+// memory.
 
 /** A multiple of SHA-1's block size. The page can render between two slices. */
 const SLICE_BYTES = 2 ** 21;

@@ -1,13 +1,14 @@
-// Uploads to `mt web`. A browser hides a file's path, so the page's server gets a copy, and moves that into the synced folder or shares it.
+// Uploads to `mt web`. A browser hides a file's path, so the page's server gets a copy, and moves that into the synced
+// folder or shares it.
 
+import type { Id } from '../../../codec/ids.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
-import { request, RequestError, rpc } from '../api/server.ts';
+import { RequestError, request, rpc } from '../api/server.ts';
 import { type Destination, planDrop, type Save } from './compare.ts';
-import { type DroppedItem, requireReadable, UNREADABLE, randomId } from './dropped.ts';
+import { type DroppedItem, randomId, requireReadable, UNREADABLE } from './dropped.ts';
 import { groupBy } from './group-by.ts';
 import { publish } from './publish.ts';
 import type { Item, Plan, Progress, Skip, Task } from './queue.ts';
-import type { Id } from '../../../codec/ids.ts';
 
 /** The bytes per request: small enough to show progress, and to notice a closed tab soon. */
 const STEP_BYTES = 16 * 2 ** 20;

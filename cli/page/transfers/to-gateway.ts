@@ -2,7 +2,7 @@
 import type { UploadCheck } from '../../../codec/control/page-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { childOf, parentOf } from '../../render/paths.ts';
-import { RequestError, rpc, request } from '../api/server.ts';
+import { RequestError, request, rpc } from '../api/server.ts';
 import { type Destination, planDrop, type Save } from './compare.ts';
 import type { DroppedItem } from './dropped.ts';
 import type { Plan } from './queue.ts';

@@ -5,11 +5,11 @@ import { pathOf } from '../../render/paths.ts';
 import { rpc } from '../api/server.ts';
 import { groupName } from '../state/names.ts';
 import { downloads, refreshDaemon, status } from '../state/page-state.ts';
+import { CardList } from '../widgets/card-list.tsx';
 import { ConfirmButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProgressLine } from '../widgets/progress-line.tsx';
-import { CardList } from '../widgets/card-list.tsx';
 import { PieceMap } from './piece-map.tsx';
 
 const ORDER: readonly DownloadRow['state'][] = ['downloading', 'paused', 'failed', 'complete'];

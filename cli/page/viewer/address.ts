@@ -1,4 +1,5 @@
-// The viewer's address: `?view=<path>` at the end of the fragment, so that the listing below keeps its state. Every change is a `hashchange`.
+// The viewer's address: `?view=<path>` at the end of the fragment, so that the listing below keeps its state. Every
+// change is a `hashchange`.
 
 /** The state of a history entry that lies directly after its listing's. */
 const AFTER_LISTING = 'after listing';

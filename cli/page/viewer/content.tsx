@@ -1,4 +1,5 @@
-// Shows one file by its kind. Its content never becomes markup of the page: SVG is an <img>, HTML is text, and office files get a frame.
+// Shows one file by its kind. Its content never becomes markup of the page: SVG is an <img>, HTML is text, and office
+// files get a frame.
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
@@ -14,13 +15,13 @@ import { Player } from './player.tsx';
 import {
   Caption,
   noPreview,
-  throwNotLoaded,
   type ReadText,
   readText,
-  ViewerMessage,
   TEXT_BYTES_MAX,
+  throwNotLoaded,
   useLoaded,
   type ViewedFile,
+  ViewerMessage,
 } from './source.tsx';
 
 /** The size limit of a CSV preview. A table is rendered incrementally, so it may be longer than a text. */

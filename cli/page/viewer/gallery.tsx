@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { replaceViewedPath } from './address.ts';
 import { isVectorImage, type LoadedPicture, loadPicture } from './picture.ts';
-import { Caption, throwNotLoaded, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
+import { Caption, throwNotLoaded, useLoaded, type ViewedFile, ViewerMessage } from './source.tsx';
 
 /**
  * Turns off the loading indicator. PhotoSwipe omits any element whose name is set to false, but its types list only

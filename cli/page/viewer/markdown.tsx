@@ -7,7 +7,7 @@ import { type MarkdownElement, parseMarkdown } from './formats/markdown.ts';
 import { PIXELS_MAX } from './formats/pixels.ts';
 import { Scroller } from './formats/scroller.tsx';
 import { type LoadedPicture, loadPicture } from './picture.ts';
-import { type ReferencedFile, noPreview, useLoaded, type ViewedFile } from './source.tsx';
+import { noPreview, type ReferencedFile, useLoaded, type ViewedFile } from './source.tsx';
 
 /**
  * The most pictures shown per file, because each takes a few requests. Together they share the pixel limit of one

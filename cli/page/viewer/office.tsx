@@ -5,7 +5,7 @@ import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { closeViewer } from './address.ts';
 import { type FrameMessage, type OfficeFile, OfficeRefusal, REFUSALS, unpackOffice } from './formats/office-zip.ts';
-import { noPreview, readBytes, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
+import { noPreview, readBytes, useLoaded, type ViewedFile, ViewerMessage } from './source.tsx';
 
 /** The largest office file that is shown, because the whole file is held in memory. */
 const OFFICE_BYTES_MAX = 64 * 2 ** 20;

@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
 import { PIXELS_MAX } from './formats/pixels.ts';
 import { Scroller } from './formats/scroller.tsx';
-import { noPreview, throwNotLoaded, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
+import { noPreview, throwNotLoaded, useLoaded, type ViewedFile, ViewerMessage } from './source.tsx';
 
 /** The directory of pdf.js's own files (esbuild.config.ts). */
 declare const PDFJS_URL: string;

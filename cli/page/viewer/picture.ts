@@ -1,4 +1,5 @@
-// Loads a picture outside the document. A browser then reads only its header, so one that is too large is refused before it is decoded.
+// Loads a picture outside the document. A browser then reads only its header, so one that is too large is refused
+// before it is decoded.
 import { isHeic, THUMBNAIL_SOURCE_BYTES_MAX, THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { formatSize } from '../../render/numbers.ts';
 import { type JpegEnd, jpegEndOf, mayEndInScan } from './formats/jpeg.ts';

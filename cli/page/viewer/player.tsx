@@ -1,7 +1,7 @@
 // Plays video and audio. A browser that lacks one of a file's two codecs plays the other track, and reports no error.
 import { useState } from 'preact/hooks';
 import { previewKindOf } from '../../../codec/http/file-types.ts';
-import { Caption, noPreview, ViewerMessage, useLoaded, type ViewedFile } from './source.tsx';
+import { Caption, noPreview, useLoaded, type ViewedFile, ViewerMessage } from './source.tsx';
 
 /** A video element with the vendor properties by which Chrome, Firefox and Safari report whether there is sound. */
 interface Video extends HTMLVideoElement {

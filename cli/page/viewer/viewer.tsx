@@ -13,7 +13,7 @@ import { closeViewer, replaceViewedPath, wantsVersions } from './address.ts';
 import { Content } from './content.tsx';
 import { Scroller } from './formats/scroller.tsx';
 import { Gallery } from './gallery.tsx';
-import { ViewerMessage, type ViewedFile } from './source.tsx';
+import { type ViewedFile, ViewerMessage } from './source.tsx';
 
 /** The most files of the listing that are loaded to find the open file's neighbours. */
 const SEARCHED_FILES_MAX = 1_000;

@@ -13,13 +13,13 @@ import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel } from '../state/names.ts';
 import { computer, refreshDaemon, status, userId } from '../state/page-state.ts';
 import { sharePath } from '../transfers/share.tsx';
+import { CardList } from '../widgets/card-list.tsx';
 import { PathChooser } from '../widgets/chooser.tsx';
 import { ConfirmButton, Dialog } from '../widgets/dialog.tsx';
 import { Fact } from '../widgets/fact.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ChangePassword } from '../widgets/passwords.tsx';
-import { CardList } from '../widgets/card-list.tsx';
 import { AtLoginSwitch } from './program.tsx';
 import { ProxyButton } from './proxy.tsx';
 

@@ -8,17 +8,25 @@ import { LinksView, useLinks } from '../files/links.tsx';
 import { CopyWarning } from '../files/space.tsx';
 import { TrashView } from '../files/trash.tsx';
 import { FolderSettings } from '../folder/folder-settings.tsx';
-import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
-import { PeopleView } from '../people/people.tsx';
-import { groupName, personName } from '../state/names.ts';
-import { groups, hrefTo, isServerDown, manages, requestCounts, isNonMember, currentRoute } from '../state/page-state.ts';
-import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
-import { Icon } from '../widgets/icons.tsx';
-import { StoringDialog, StoringLine } from './storing.tsx';
 import { ProblemList } from '../folder/problem-list.tsx';
 import { folderProblemsOf } from '../folder/problems.ts';
+import { StatusLine, SyncOffer } from '../folder/team-folder.tsx';
+import { PeopleView } from '../people/people.tsx';
 import { useQuery } from '../state/live.tsx';
+import { groupName, personName } from '../state/names.ts';
+import {
+  currentRoute,
+  groups,
+  hrefTo,
+  isNonMember,
+  isServerDown,
+  manages,
+  requestCounts,
+} from '../state/page-state.ts';
+import { ShareDialog, sendPicked, useDrop } from '../transfers/share.tsx';
+import { Icon } from '../widgets/icons.tsx';
 import { RequestBadge } from './groups.tsx';
+import { StoringDialog, StoringLine } from './storing.tsx';
 
 const STATUS_MS = 1_500;
 

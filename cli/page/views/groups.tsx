@@ -8,13 +8,13 @@ import { NewGroup } from '../people/new-group.tsx';
 import { Loading } from '../state/live.tsx';
 import { groupLabel, groupName, personName } from '../state/names.ts';
 import {
+  currentRoute,
   type Group,
   groups,
   groupsProblem,
   hrefTo,
   isNonMember,
   localGroups,
-  currentRoute,
   refreshGroups,
   requestCounts,
 } from '../state/page-state.ts';

@@ -12,7 +12,7 @@ import { EntryLink, LinkedFile } from '../files/entry-link.tsx';
 import { NoActivity } from '../files/history.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel } from '../state/names.ts';
-import { hrefTo, isInBanner, isNonMember, currentRoute } from '../state/page-state.ts';
+import { currentRoute, hrefTo, isInBanner, isNonMember } from '../state/page-state.ts';
 import { FileIcon } from '../widgets/file-icon.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { causeOf, explain } from '../../../codec/causes/causes.ts';
 import { isGateway } from '../api/mode.ts';
 import { request } from '../api/server.ts';
-import { computer, isServerDown, refreshDaemon, status, connectionProblem } from '../state/page-state.ts';
+import { computer, connectionProblem, isServerDown, refreshDaemon, status } from '../state/page-state.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
 import { ProxyDialog } from './proxy.tsx';

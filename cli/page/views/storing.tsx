@@ -1,13 +1,13 @@
 // The line that shows whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
 import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
+import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
+import { RequestError, rpc } from '../api/server.ts';
 import { groupLabel, personName } from '../state/names.ts';
 import { type Group, refreshGroups } from '../state/page-state.ts';
 import { Dialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
-import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
-import { RequestError, rpc } from '../api/server.ts';
 
 const MEANING: Readonly<Record<GroupStoreStatus, string>> = {
   on: 'The server keeps a copy of the files and their earlier versions, as long as its disk has room. They are available even when all other computers are off. If the server has an off-site copy, it includes them.',

@@ -1,7 +1,7 @@
 // The view for a user who is not logged in: join with a code, log in, or create an account.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { RequestError, rpc, request } from '../api/server.ts';
+import { RequestError, request, rpc } from '../api/server.ts';
 import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
 import { JoinForm, logInHere, UserFields } from '../people/join.tsx';
 import { computer, refreshDaemon, status, userId } from '../state/page-state.ts';

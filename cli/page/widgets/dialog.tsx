@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Icon } from './icons.tsx';
-import { dialogs, clearErrorNotices, Notices } from './notices.tsx';
+import { clearErrorNotices, dialogs, Notices } from './notices.tsx';
 import { useSubmit } from './submit.ts';
 
 interface DialogProps {

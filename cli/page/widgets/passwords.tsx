@@ -1,11 +1,11 @@
 // Password fields. The text can be revealed, which finds a typo sooner than typing it twice.
 
 import { useState } from 'preact/hooks';
+import type { Id } from '../../../codec/ids.ts';
 import { COMMON_PASSWORDS_FILE, checkNewPassword } from '../../../codec/text/new-password.ts';
-import { UNREACHABLE, RequestError, rpc } from '../api/server.ts';
+import { RequestError, rpc, UNREACHABLE } from '../api/server.ts';
 import { DialogButton, FormDialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';
-import type { Id } from '../../../codec/ids.ts';
 
 interface PasswordProps {
   readonly text: string;

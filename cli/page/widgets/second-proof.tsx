@@ -2,8 +2,8 @@
 // factor.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { STOPPED, RequestError } from '../api/server.ts';
 import type { Id } from '../../../codec/ids.ts';
+import { RequestError, STOPPED } from '../api/server.ts';
 
 /**
  * The length from which the input is treated as a login code. A login code has about a hundred characters, and a

@@ -1,14 +1,15 @@
-// How copies are stored in a repository (docs/formats.md): a restic snapshot of each folder, and a last one with the server's backup and
-// copy.json. The tags of that last one repeat what listing and retention need, so that both take one call of restic.
+// How copies are stored in a repository (docs/formats.md): a restic snapshot of each folder, and a last one with the
+// server's backup and copy.json. The tags of that last one repeat what listing and retention need, so that both take
+// one call of restic.
 
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import { groupStoreStatusSchema } from '../../../codec/tracker/store-api.ts';
 import type { Restic } from './restic.ts';
-import * as v from 'valibot';
 
 export const BACKUP_FILE = 'server.backup';
 const DOCUMENT_FILE = 'copy.json';
@@ -128,7 +129,12 @@ export function snapshotFolder(
   series: string,
   folder: { group_id: string; path: string },
 ): Promise<Snapshot> {
-  const words = ['.', `--exclude=${ARCHIVES_DIRECTORY}/*/.staging-*`, '--tag=mt-folder', `--tag=group=${folder.group_id}`];
+  const words = [
+    '.',
+    `--exclude=${ARCHIVES_DIRECTORY}/*/.staging-*`,
+    '--tag=mt-folder',
+    `--tag=group=${folder.group_id}`,
+  ];
   return backUp(restic, series, words, { cwd: folder.path, mayBePartial: true });
 }
 

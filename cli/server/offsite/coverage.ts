@@ -90,7 +90,8 @@ export async function measureCoverage(
       if (named.length < LISTED_MAX) named.push(entry.path);
     }
   }
-  // Whoever runs the server need not be a member of a stored group, and sees only the names that are on its disk anyway.
+  // Whoever runs the server need not be a member of a stored group, and sees only the names that are on its disk
+  // anyway.
   const named = [...held, ...(source.isStore ? [] : absent)].slice(0, LISTED_MAX);
   return {
     ...coverage,

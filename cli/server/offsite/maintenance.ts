@@ -7,7 +7,7 @@ import { errorSentenceOf } from '../status.ts';
 import { type Catalog, type Copy, chooseCopy, fetchDocument, readCatalog, shortId } from './copies.ts';
 import { Inventory } from './inventory.ts';
 import { type OffsiteContext, withLock } from './lock.ts';
-import { offsiteDir, ownSeries, readRecord, requireSettings, resticOf, copyTimesOf, updateRecord } from './record.ts';
+import { copyTimesOf, offsiteDir, ownSeries, readRecord, requireSettings, resticOf, updateRecord } from './record.ts';
 import type { Restic } from './restic.ts';
 import { copiesBefore, expiredCopies, unusedSnapshots } from './retention.ts';
 

@@ -1,4 +1,5 @@
-// Makes one copy: the server's backup first, then each folder, measured against that backup. So the copy is the state at the backup's time.
+// Makes one copy: the server's backup first, then each folder, measured against that backup. So the copy is the state
+// at the backup's time.
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,16 +7,27 @@ import type { FolderRoot } from '../../../codec/control/folder-api.ts';
 import type { InventoryGroup } from '../../../codec/control/inventory.ts';
 import { nullOn } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { folderRoots, unlessTooOld, type DaemonRpc } from '../../client/folders.ts';
+import { type DaemonRpc, folderRoots, unlessTooOld } from '../../client/folders.ts';
 import { formatDuration } from '../../render/units.ts';
 import { writeServerBackup } from '../backup.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
-import { BACKUP_FILE, type Catalog, type CopiedFolder, type CopiedGroup, MARKER_PREFIX, type Snapshot, shortId, ARCHIVES_DIRECTORY, commitCopy, snapshotFolder } from './copies.ts';
+import {
+  ARCHIVES_DIRECTORY,
+  BACKUP_FILE,
+  type Catalog,
+  type CopiedFolder,
+  type CopiedGroup,
+  commitCopy,
+  MARKER_PREFIX,
+  type Snapshot,
+  shortId,
+  snapshotFolder,
+} from './copies.ts';
 import { measureCoverage } from './coverage.ts';
 import { contentsWithin, Inventory, needsContent } from './inventory.ts';
+import type { OffsiteContext } from './lock.ts';
 import type { Restic } from './restic.ts';
 import { StoreFolders } from './store-folders.ts';
-import type { OffsiteContext } from './lock.ts';
 
 /** The first pass, and two more if files changed during it. */
 const PASSES_MAX = 3;
@@ -81,7 +93,10 @@ export async function makeCopy(job: Job): Promise<CopyResult> {
         ...(ofStore?.folder && { store_folder: ofStore.folder }),
       });
     }
-    if (pass < PASSES_MAX && (groups.some(({ reason }) => reason === 'changing') || store.hasNewGroup(inventory.groups))) {
+    if (
+      pass < PASSES_MAX &&
+      (groups.some(({ reason }) => reason === 'changing') || store.hasNewGroup(inventory.groups))
+    ) {
       job.note('Files changed during the copy, so it is repeated.');
       continue;
     }
@@ -168,7 +183,7 @@ async function copyGroup(
 }
 
 /** Finds the published entries that a member's folder ignores, which a restore must serve from the archive. */
-async function ignoredInGroup({ ask }: Job, inventory: Inventory, group_id: string): Promise<CopiedFolder['ignored']> {
+async function ignoredInGroup({ rpc }: Job, inventory: Inventory, group_id: string): Promise<CopiedFolder['ignored']> {
   const shown = await ask('show_folder', { group_id }).catch(nullOn());
   const paths = shown?.ignored_paths.flatMap(({ path }) => (inventory.at(group_id, path) ? path : [])) ?? [];
   if (paths.length === 0) return undefined;

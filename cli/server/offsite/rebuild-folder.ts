@@ -1,7 +1,20 @@
-// Builds a folder from a fetched snapshot. A new installation publishes whatever its folder has, and knows no local rules. So a file gets there
-// only if the backup lists its path and its hash. Each step is a rename, so the work can be repeated after an interruption.
+// Builds a folder from a fetched snapshot. A new installation publishes whatever its folder has, and knows no local
+// rules. So a file gets there only if the backup lists its path and its hash. Each step is a rename, so the work can be
+// repeated after an interruption.
 
-import { chmodSync, cpSync, lstatSync, mkdirSync, readdirSync, readlinkSync, renameSync, rmdirSync, rmSync, symlinkSync, utimesSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { InventoryEntry } from '../../../codec/control/inventory.ts';
 import { isMtError } from '../../../codec/errors.ts';
@@ -10,8 +23,8 @@ import { isOutOfSpace } from '../../../codec/system/base/errno.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
 import { makePrivateDirectory } from '../../../codec/system/files/private.ts';
 import { STORED_TAG } from '../../../codec/system/files/top-folder.ts';
-import { membersOfBundle, fileMatchesEntry } from './content.ts';
-import { MARKER_PREFIX, ARCHIVES_DIRECTORY } from './copies.ts';
+import { fileMatchesEntry, membersOfBundle } from './content.ts';
+import { ARCHIVES_DIRECTORY, MARKER_PREFIX } from './copies.ts';
 import { contentsWithin, type Inventory, needsContent } from './inventory.ts';
 
 const ARCHIVED_NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;

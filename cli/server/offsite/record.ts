@@ -68,7 +68,9 @@ export function updateRecord(settings: OffsiteSettings, change: Partial<OffsiteR
  * Returns the times of this server's last, last complete and oldest copies.
  * @param copies all that the repository has, newest first.
  */
-export function copyTimesOf(copies: readonly Copy[]): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
+export function copyTimesOf(
+  copies: readonly Copy[],
+): Pick<OffsiteRecord, 'last_at' | 'last_complete_at' | 'oldest_at'> {
   const series = ownSeries();
   const own = copies.filter((copy) => copy.series === series);
   return {

@@ -1,5 +1,5 @@
-// Reads the lines of restic's stderr, and removes the names of files from them. Members choose those names, so `Quotation.pdf` must not
-// look like a full disk.
+// Reads the lines of restic's stderr, and removes the names of files from them. Members choose those names, so
+// `Quotation.pdf` must not look like a full disk.
 import { orNull } from '../../../codec/or-null.ts';
 
 /** The commands that read or write members' files. */

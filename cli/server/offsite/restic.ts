@@ -1,4 +1,5 @@
-// Runs restic 0.14 or later. Secrets reach it only through its environment. Each call derives the key anew, in about half a CPU second.
+// Runs restic 0.14 or later. Secrets reach it only through its environment. Each call derives the key anew, in about
+// half a CPU second.
 import { spawn } from 'node:child_process';
 import { delimiter, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -179,7 +179,12 @@ async function restoreGroup(job: Job, inventory: Inventory, group: CopiedGroup):
   return { ...first, missing: Math.min(...restored.map((one) => one.missing)) };
 }
 
-async function restoreFolder(job: Job, inventory: Inventory, group_id: string, place: FolderDestination): Promise<RestoredGroup> {
+async function restoreFolder(
+  job: Job,
+  inventory: Inventory,
+  group_id: string,
+  place: FolderDestination,
+): Promise<RestoredGroup> {
   const { folder, root, unpublished, fetched } = place;
   if (!existsSync(fetched)) {
     job.note(`Fetching ${group_id} (${formatSize(folder.bytes)}).`);

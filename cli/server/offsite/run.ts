@@ -9,13 +9,13 @@ import { explainDiskError, withLock } from './lock.ts';
 import { maintainRepository } from './maintenance.ts';
 import { makeCopy, type RunRequest } from './make-copy.ts';
 import {
+  copyTimesOf,
   HOW_TO_START,
   offsiteDir,
   ownSeries,
   readRecord,
   requireSettings,
   resticOf,
-  copyTimesOf,
   updateRecord,
 } from './record.ts';
 import { type OffsiteStatus, statusOf } from './status.ts';
@@ -90,7 +90,8 @@ async function copyAndMaintain(request: RunRequest, settings: OffsiteSettings, s
   if (readDocument('options')?.backup === undefined) writeDocument('last-backup', { at });
   await maintainRepository(restic, settings, made.catalog, request).catch((error: unknown) => {
     if (!isMtError(error)) throw error;
-    if (!readRecord(settings).damage) problems.push(`Older copies were not checked or deleted. ${errorSentenceOf(error)}`);
+    if (!readRecord(settings).damage)
+      problems.push(`Older copies were not checked or deleted. ${errorSentenceOf(error)}`);
   });
   const failure =
     complete && settings.ping && !readRecord(settings).damage && (await ping(settings.ping, request.signal));

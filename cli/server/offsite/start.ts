@@ -10,11 +10,11 @@ import { replaceFileSync } from '../../../codec/system/files/durable.ts';
 import { fileError } from '../../../codec/system/files/file-error.ts';
 import { requireOutsideFolders } from '../../../codec/system/files/key-backups.ts';
 import { makePrivateFile } from '../../../codec/system/files/private.ts';
-import { readDocument, removeDocument, writeDocument, readIntactDocument } from '../files.ts';
+import { readDocument, readIntactDocument, removeDocument, writeDocument } from '../files.ts';
 import type { OffsiteSettings } from '../offsite-state.ts';
 import { requireCredentials, unusedKeysOf } from './address.ts';
 import { findToolDirs, Restic } from './restic.ts';
-import { readEnvFile, readRecoveryFile, recoveryText, type ResticVariables } from './variables.ts';
+import { type ResticVariables, readEnvFile, readRecoveryFile, recoveryText } from './variables.ts';
 
 export const KEEP_DAYS = 30;
 const PASSWORD_BYTES = 24;

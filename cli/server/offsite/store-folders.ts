@@ -51,7 +51,7 @@ export class StoreFolders {
           this.#reached.set(group_id, waited ? { revision: waited.revision, atMs } : null);
         };
         await Promise.all(groups.map(reach));
-        return (await ask('show_store', {})).groups.flatMap(
+        return (await rpc('show_store', {})).groups.flatMap(
           ({ moving_from, folder }) => moving_from ?? folder?.path ?? [],
         );
       },

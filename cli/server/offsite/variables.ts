@@ -1,4 +1,5 @@
-// The recovery file and the file of `--env`: restic's environment variables, one a line. No message quotes a line, which may be a secret.
+// The recovery file and the file of `--env`: restic's environment variables, one a line. No message quotes a line,
+// which may be a secret.
 import { readFileSync, statSync } from 'node:fs';
 import { MtError } from '../../../codec/errors.ts';
 import { errnoOf } from '../../../codec/system/base/errno.ts';

@@ -1,4 +1,5 @@
-// The timing and limits of a tracker, each with its reason. Values that depend on each other are checked when this file is loaded.
+// The timing and limits of a tracker, each with its reason. Values that depend on each other are checked when this file
+// is loaded.
 import assert from 'node:assert';
 import { RAFT_PAYLOAD_BYTES_MAX, RPC_PAYLOAD_BYTES_MAX, RPC_UNSENT_BYTES_HARD_MAX } from '../../../codec/limits.ts';
 import type { AdmissionLimits } from '../../../codec/service/admission.ts';
@@ -82,8 +83,8 @@ export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
 /** The timeout of one call in a Raft snapshot transfer. It bounds how long a stalled receiver holds the stream. */
 export const SNAPSHOT_CALL_MS = 30_000;
 /**
- * The WAL of a state file that is being sent may grow to the larger of these. A network that keeps up with the log carries the file before
- * the log has grown by as much, and a byte of the log takes several in the WAL.
+ * The WAL of a state file that is being sent may grow to the larger of these. A network that keeps up with the log
+ * carries the file before the log has grown by as much, and a byte of the log takes several in the WAL.
  */
 export const FROZEN_WAL_BYTES_MIN = 1_024 * MiB;
 export const FROZEN_WAL_PER_STATE_BYTE = 8;
@@ -93,8 +94,9 @@ export const APPLY_BYTES_MAX = 256 * KiB;
 export const APPLY_MS_MAX = 10;
 
 /**
- * Connections to one tracker: every daemon of a large cluster when all but one tracker are down, at some 60 KB each. One address may
- * be a whole team behind a router. Strangers have not finished TLS and hello, and have HANDSHAKE_MS_MAX to do so.
+ * Connections to one tracker: every daemon of a large cluster when all but one tracker are down, at some 60 KB each.
+ * One address may be a whole team behind a router. Strangers have not finished TLS and hello, and have HANDSHAKE_MS_MAX
+ * to do so.
  */
 export const CONNECTIONS_DEFAULT: AdmissionLimits = {
   total: 16_384,

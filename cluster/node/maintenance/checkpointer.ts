@@ -15,13 +15,16 @@ const MIB = 1024 * 1024;
 /** A change is saved after this long at the latest. */
 const UNSAVED_MS_MAX = 30_000;
 /**
- * Replaying a byte of the log costs as much as receiving this many bytes of a checkpoint. A follower that is further behind gets the
- * checkpoint. The upper bound keeps a restart short, since it verifies the entries that are kept.
+ * Replaying a byte of the log costs as much as receiving this many bytes of a checkpoint. A follower that is further
+ * behind gets the checkpoint. The upper bound keeps a restart short, since it verifies the entries that are kept.
  */
 const STATE_BYTES_PER_LOG_BYTE = 16;
 const LOG_BYTES_MIN = 4 * MIB;
 const LOG_BYTES_MAX = 64 * MIB;
-/** An image is stored at most once for this many of its bytes in entries, so its cost for each command does not grow with the state. */
+/**
+ * An image is stored at most once for this many of its bytes in entries, so its cost for each command does not grow
+ * with the state.
+ */
 const IMAGE_BYTES_PER_ENTRY = 4_096;
 /** The delay before retrying after a full disk. */
 const RETRY_MS = 10_000;
@@ -73,7 +76,7 @@ export class Checkpointer {
   }
 
   #dueWork(): (() => void) | null {
-    const { state, stateFile, isDiskFull: isDiskFull, appliedBytes } = this.#driver;
+    const { state, stateFile, isDiskFull, appliedBytes } = this.#driver;
     const nowMs = performance.now();
     if (isDiskFull || nowMs < this.#retryAtMs) return null;
     const savedIndex = stateFile.position?.meta.index ?? 0;

@@ -1,5 +1,5 @@
-// Maintains the log's history. It backfills, from other trackers, entries that a Raft snapshot replaced here and their manifests, and deletes
-// old ones (--retain-events). It does a little each second, since nothing waits for it.
+// Maintains the log's history. It backfills, from other trackers, entries that a Raft snapshot replaced here and their
+// manifests, and deletes old ones (--retain-events). It does a little each second, since nothing waits for it.
 
 import type { Logger } from 'pino';
 import { ATTACHMENTS_PER_CALL_MAX } from '../../../codec/cluster/tracker-channel.ts';
@@ -143,7 +143,9 @@ export class HistoryKeeper {
       const { attachments } = await rpc.call('get_attachments', { indexes }, { timeoutMs: CALL_MS });
       const covered = requested.slice(0, Math.max(1, attachments.length));
       this.#database.transactionUnsynced(() => {
-        left.push(...covered.filter((row, i) => !attachments[i] || !this.#database.history.attach(row, attachments[i])));
+        left.push(
+          ...covered.filter((row, i) => !attachments[i] || !this.#database.history.attach(row, attachments[i])),
+        );
       });
       at += covered.length;
     }
@@ -154,7 +156,8 @@ export class HistoryKeeper {
     const { snapshots, log, history, manifests } = this.#database;
     const anchor = snapshots.anchorFor(log.lastIndex() - retained);
     if (anchor === undefined || history.shorten(anchor.meta.index, DELETED_AT_ONCE) > 0) return;
-    // An image has its own manifests. Entries that were appended before the upgrade was applied may have theirs in the old table.
+    // An image has its own manifests. Entries that were appended before the upgrade was applied may have theirs in the
+    // old table.
     if (manifests.hasAny() && isImage(snapshots, anchor) && !log.needsOldManifests())
       manifests.deleteSome(DELETED_AT_ONCE);
   }

@@ -1,4 +1,5 @@
-// Reads the state file as it was at one index, for another tracker. Meanwhile every save goes to the WAL, which therefore needs a bound.
+// Reads the state file as it was at one index, for another tracker. Meanwhile every save goes to the WAL, which
+// therefore needs a bound.
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';

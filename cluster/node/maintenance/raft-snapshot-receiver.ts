@@ -1,6 +1,7 @@
-// The follower's side of a Raft snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a state file beside its
-// own, and verifies all of it before its core sees the snapshot. Under rules 4 it receives the leader's file. Under rules 1 to 3 it receives
-// the rows of the earlier releases, fetches their manifests, and converts them.
+// The follower's side of a Raft snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a
+// state file beside its own, and verifies all of it before its core sees the snapshot. Under rules 4 it receives the
+// leader's file. Under rules 1 to 3 it receives the rows of the earlier releases, fetches their manifests, and converts
+// them.
 import { closeSync, fsync, openSync, writeFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -10,7 +11,12 @@ import { MtError } from '../../../codec/errors.ts';
 import { syncDirectorySync } from '../../../codec/system/files/durable.ts';
 import { isDamage } from '../../persistence/database.ts';
 import { incomingStatePath } from '../../persistence/load-state.ts';
-import { importSnapshot, pointerSnapshotAt, requireClosedWhole, requireSaved } from '../../persistence/raft-snapshot-forms.ts';
+import {
+  importSnapshot,
+  pointerSnapshotAt,
+  requireClosedWhole,
+  requireSaved,
+} from '../../persistence/raft-snapshot-forms.ts';
 import type { RaftSnapshot } from '../../persistence/raft-snapshot-table.ts';
 import { removeStateFile, StateFile } from '../../persistence/state-file.ts';
 import type { TrackerDatabase } from '../../persistence/tracker-database.ts';

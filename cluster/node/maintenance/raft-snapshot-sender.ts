@@ -1,5 +1,5 @@
-// The leader's side of a Raft snapshot transfer. Under rules 4 it streams its state file, which has the manifests too. Under rules 1 to 3 it
-// streams the stored snapshot of an earlier release, which every member can read.
+// The leader's side of a Raft snapshot transfer. Under rules 4 it streams its state file, which has the manifests too.
+// Under rules 1 to 3 it streams the stored snapshot of an earlier release, which every member can read.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -43,7 +43,14 @@ export class RaftSnapshotSender {
   readonly #tries = new Map<NodeId, Tries>();
 
   /** @param scrub called when a receiver finds damage, which may be this tracker's. */
-  constructor(database: TrackerDatabase, channels: Channels, log: Logger, driver: Driver, images: StateImages, scrub: () => void) {
+  constructor(
+    database: TrackerDatabase,
+    channels: Channels,
+    log: Logger,
+    driver: Driver,
+    images: StateImages,
+    scrub: () => void,
+  ) {
     this.#database = database;
     this.#channels = channels;
     this.#log = log;

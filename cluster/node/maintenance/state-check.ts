@@ -86,7 +86,9 @@ export class StateCheck {
     const { engine, log } = this.#options;
     const { voters } = engine.membership;
     const responses = await Promise.all(
-      voters.map(async (node): Promise<[NodeId, string | null | undefined]> => [node, await this.#queryHash(node, index)]),
+      voters.map(
+        async (node): Promise<[NodeId, string | null | undefined]> => [node, await this.#queryHash(node, index)],
+      ),
     );
     const isWhole = responses.every(([, hash]) => hash !== undefined);
     const counts = new Map<string, number>();
@@ -127,7 +129,9 @@ export class StateCheck {
     const { engine, channels, log } = this.#options;
     if (node === engine.id) return hex(this.hashAt(index));
     try {
-      const response = await channels.byNode(node)?.rpc?.call('state_hash_at', { index }, { timeoutMs: CALL_TIMEOUT_MS });
+      const response = await channels
+        .byNode(node)
+        ?.rpc?.call('state_hash_at', { index }, { timeoutMs: CALL_TIMEOUT_MS });
       return hex(response?.hash ?? null);
     } catch (error) {
       log.debug({ error: toMtError(error).message }, 'a state was not compared');

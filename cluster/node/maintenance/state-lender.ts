@@ -1,4 +1,5 @@
-// Lends this tracker's state file to another one that has lost its own (standby.ts). It happens outside Raft, so a follower can lend too.
+// Lends this tracker's state file to another one that has lost its own (standby.ts). It happens outside Raft, so a
+// follower can lend too.
 import type { CheckpointHeader } from '../../../codec/cluster/tracker-channel.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { IMAGE_CHUNK_BYTES } from '../../persistence/raft-snapshot-forms.ts';

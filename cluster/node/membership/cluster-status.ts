@@ -14,7 +14,9 @@ type Entry = EngineStatus['members'][number];
 
 export async function clusterStatus(own: StatusRow, engine: Engine, channels: Channels): Promise<TrackerStatus> {
   const { members, leader } = engine.status();
-  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : queryStatus(member, channels))));
+  const rows = await Promise.all(
+    members.map((member) => (member.number === own.number ? own : queryStatus(member, channels))),
+  );
   const lastOf = (row: StatusRow) => row.last_index ?? 0;
   const leading = rows.find((row) => row.role === 'leader');
   const newest = leading ? lastOf(leading) : Math.max(0, ...rows.map(lastOf));

@@ -1,5 +1,6 @@
-// The log's clock between two commands: its value at the last one (cluster/state/model/clock.ts), plus the time since by this
-// tracker's monotonic clock. The wall clock is used only while nothing can be logged, so a wrong one has no lasting effect.
+// The log's clock between two commands: its value at the last one (cluster/state/model/clock.ts), plus the time since
+// by this tracker's monotonic clock. The wall clock is used only while nothing can be logged, so a wrong one has no
+// lasting effect.
 import { elapsedAfter } from '../../state/lookups.ts';
 import type { RaftEngine } from '../replication/raft-engine.ts';
 import type { MedianClock } from './median-clock.ts';

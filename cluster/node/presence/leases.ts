@@ -169,7 +169,8 @@ export class Leases {
       // A session that just logged in or resumed starts its lease now. Another tracker may have assigned it the
       // cluster's pace.
       if (!renewal || renewal.epoch < epoch) this.#note(session, epoch, nowMs, renewal?.pace ?? this.pace, true);
-      else if (this.#isOver(renewal, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX) expired.push({ session, epoch });
+      else if (this.#isOver(renewal, nowMs) && expired.length < EXPIRED_PER_COMMAND_MAX)
+        expired.push({ session, epoch });
     }
     for (const session of this.#renewal.keys()) if (!alive.has(session)) this.#forget(session);
     return expired;
@@ -183,7 +184,8 @@ export class Leases {
 
   /** Drops long-expired leases on a follower, where `expired` does not run. */
   prune(nowMs: number): void {
-    for (const [session, { atMs, pace }] of this.#renewal) if (nowMs - atMs > 2 * leaseMsAt(pace)) this.#forget(session);
+    for (const [session, { atMs, pace }] of this.#renewal)
+      if (nowMs - atMs > 2 * leaseMsAt(pace)) this.#forget(session);
   }
 
   #isOver({ atMs, pace }: LeaseRenewal, nowMs: number): boolean {

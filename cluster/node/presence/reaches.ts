@@ -59,7 +59,8 @@ export class ReachabilityCache {
   }
 
   prune(nowMs: number): void {
-    for (const [session, { refreshedAtMs }] of this.#known) if (nowMs - refreshedAtMs > FORGET_MS) this.#known.delete(session);
+    for (const [session, { refreshedAtMs }] of this.#known)
+      if (nowMs - refreshedAtMs > FORGET_MS) this.#known.delete(session);
   }
 
   #note(session: string, reach: Reach, nowMs: number): Known {

@@ -29,7 +29,12 @@ export class Relays {
    * @param nowMs the cluster's time in Unix ms.
    * @param preferred the number of a tracker whose relay is chosen, if it has one.
    */
-  arrangeMeeting(between: Omit<RelayPass, 'expires_at'>, clusterKey: KeyObject, nowMs: number, preferred?: number): RelayMeeting | null {
+  arrangeMeeting(
+    between: Omit<RelayPass, 'expires_at'>,
+    clusterKey: KeyObject,
+    nowMs: number,
+    preferred?: number,
+  ): RelayMeeting | null {
     const registered = this.registered(performance.now());
     const offer =
       this.#register.get(preferred ?? '')?.offer ?? registered[Math.floor(Math.random() * registered.length)];

@@ -1,4 +1,5 @@
-// Keeps track of membership changes and leadership transfers until they end: committed, refused, or lost with the leadership.
+// Keeps track of membership changes and leadership transfers until they end: committed, refused, or lost with the
+// leadership.
 import type { Index, Input, NodeId, Output, Ref, RefusalReason } from '../../raft/types.ts';
 
 export type TransferOutcome = 'done' | 'timeout' | 'aborted' | RefusalReason;

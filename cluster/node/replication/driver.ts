@@ -1,6 +1,6 @@
-// Runs the consensus core in the loop that raft/core.ts describes: it collects inputs, steps, sends, writes and applies. Everything that
-// arrives in one turn of the event loop goes through one step and one durable transaction. The write blocks the loop, so messages that
-// need not wait for it leave first.
+// Runs the consensus core in the loop that raft/core.ts describes: it collects inputs, steps, sends, writes and
+// applies. Everything that arrives in one turn of the event loop goes through one step and one durable transaction. The
+// write blocks the loop, so messages that need not wait for it leave first.
 
 import assert from 'node:assert';
 import { join } from 'node:path';
@@ -185,7 +185,13 @@ export class Driver {
       this.#database.noteStateSaved(index);
       return true;
     }
-    for (const _ of applyRows(this.#database, this.state, this.#database.log.chainAt(this.state.index), index, 'required'));
+    for (const _ of applyRows(
+      this.#database,
+      this.state,
+      this.#database.log.chainAt(this.state.index),
+      index,
+      'required',
+    ));
     this.#saveAgainAtMs = performance.now() + Math.max(SAVE_AGAIN_MS_MIN, 10 * (performance.now() - startedAtMs));
     this.#onDiskFull();
     this.#host.onStateReplaced();

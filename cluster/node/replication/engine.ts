@@ -1,5 +1,5 @@
-// The interface between the tracker's servers and the replicated log. The servers know only this interface and the state that it keeps
-// up to date, and nothing of Raft. So another consistent log could take its place.
+// The interface between the tracker's servers and the replicated log. The servers know only this interface and the
+// state that it keeps up to date, and nothing of Raft. So another consistent log could take its place.
 
 import type { Applied, Command, Reply } from '../../state/log/types.ts';
 import type { MemberStanding } from './roster.ts';

@@ -1,4 +1,5 @@
-// Sends commands from a follower to the leader: the follower packs them into frames, and the leader reads and checks them.
+// Sends commands from a follower to the leader: the follower packs them into frames, and the leader reads and checks
+// them.
 import { hash } from 'node:crypto';
 import type { ForwardedProposal } from '../../../codec/cluster/tracker-channel.ts';
 import { attach } from '../../persistence/attachments.ts';

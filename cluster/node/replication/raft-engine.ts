@@ -1,5 +1,5 @@
-// Implements the Engine interface with our Raft. It connects the driver, pending commands, read barriers and channels. A follower passes
-// commands to the leader, which adds the time. It knows no method of the servers.
+// Implements the Engine interface with our Raft. It connects the driver, pending commands, read barriers and channels.
+// A follower passes commands to the leader, which adds the time. It knows no method of the servers.
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,8 +7,8 @@ import type { Logger } from 'pino';
 import {
   encodeOutcomes,
   encodeProposals,
-  type ForwardedProposal,
   type ForwardedOutcome,
+  type ForwardedProposal,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
@@ -36,7 +36,7 @@ import type { AcceptedChannel, Channels } from '../transport/channels.ts';
 import { PendingChanges, type TransferOutcome } from './changes.ts';
 import { Driver, type DriverHost } from './driver.ts';
 import type { Engine, EngineStatus, ProposedCommand, ProposeOptions } from './engine.ts';
-import { splitIntoFrames, checkForwarded } from './forwarding.ts';
+import { checkForwarded, splitIntoFrames } from './forwarding.ts';
 import { LeaderlessReads, LOG_END_MS } from './leaderless-reads.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
@@ -335,7 +335,8 @@ export class RaftEngine implements Engine, DriverHost {
   #forward(): void {
     const rpc = this.#leader === null ? null : this.#options.channels.byNode(this.#leader)?.rpc;
     if (!rpc) return;
-    for (const batch of splitIntoFrames(this.#commands.takeWaiting(true))) rpc.send(PROPOSE_FRAME, encodeProposals(batch));
+    for (const batch of splitIntoFrames(this.#commands.takeWaiting(true)))
+      rpc.send(PROPOSE_FRAME, encodeProposals(batch));
   }
 
   /** Handles an accepted proposal whose outcome is unknown because leadership was lost. */

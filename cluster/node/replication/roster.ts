@@ -1,6 +1,6 @@
-// The members of the cluster by tracker number: present, expected or removed. Pure. The consensus core knows members only by an id for
-// each incarnation, and stores a record for each. Some records are only notes: for a tracker that has not come yet, whose disk is gone,
-// or that was removed. So a removed number is never used again.
+// The members of the cluster by tracker number: present, expected or removed. Pure. The consensus core knows members
+// only by an id for each incarnation, and stores a record for each. Some records are only notes: for a tracker that has
+// not come yet, whose disk is gone, or that was removed. So a removed number is never used again.
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import type { Membership, NodeId, NodeInfo } from '../../raft/types.ts';
 

@@ -1,5 +1,5 @@
-// Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the password was
-// right.
+// Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the
+// password was right.
 
 import { createHmac } from 'node:crypto';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -115,11 +115,15 @@ export async function verifyOwnPassword(
 ): Promise<{ userId: string; password_version: number }> {
   await context.engine.readBarrier(timeoutMs);
   const { user_id: userId } = requireSessionInfo(context.state(), requester);
-  // A browser counts as a gateway's visitor, by its key: its guesses delay no computer's login, and guesses at the trackers do not delay it.
+  // A browser counts as a gateway's visitor, by its key: its guesses delay no computer's login, and guesses at the
+  // trackers do not delay it.
   const shown = context.state().sessions.get(requester.session)?.gateway
     ? { visitor: caller.fingerprint.slice(0, 32) }
     : {};
-  return { userId, password_version: await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown) };
+  return {
+    userId,
+    password_version: await verifyPassword(context, caller, requester, userId, password, timeoutMs, shown),
+  };
 }
 
 /**

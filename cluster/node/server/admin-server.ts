@@ -167,7 +167,8 @@ async function withHash(
  */
 export async function setRegistration(context: Log, registration: Registration, timeoutMs: number): Promise<void> {
   await context.engine.readBarrier(timeoutMs);
-  // The upgrade of a new cluster sets its default quotas, which the command would otherwise replace with those of rules 1.
+  // The upgrade of a new cluster sets its default quotas, which the command would otherwise replace with those of rules
+  // 1.
   await requireRules(context, 2, '--registration', timeoutMs);
   const now = limitsNow(context);
   if (now.registration !== registration)

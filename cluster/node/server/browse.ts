@@ -1,4 +1,5 @@
-// The reads of a file manager (codec/tracker/browse-rpc.ts and activity-rpc.ts). The state decides; this file adds the data from heartbeats.
+// The reads of a file manager (codec/tracker/browse-rpc.ts and activity-rpc.ts). The state decides; this file adds the
+// data from heartbeats.
 
 import { timeSliced } from '../../../codec/time-slices.ts';
 import type { activityReads } from '../../../codec/tracker/activity-rpc.ts';

@@ -1,4 +1,5 @@
-// The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or a password.
+// The methods of an operator's session that are no plain command of the log: listings, plans, and those with a code or
+// a password.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireGroup } from '../../state/access/guards.ts';
@@ -69,7 +70,9 @@ const confirm: Handler<'operator_confirm'> = async (
   await context.engine.readBarrier(timeoutMs);
   const requester = { request, session, fingerprint };
   const { user } = requireOperator(context.state(), requester).daemon;
-  return proposeAs(context.engine, requester, 'operator_confirm', codeVerdictField(context, user.id, otp), { timeoutMs });
+  return proposeAs(context.engine, requester, 'operator_confirm', codeVerdictField(context, user.id, otp), {
+    timeoutMs,
+  });
 };
 
 const resetPassword: Handler<'operator_reset_password'> = async (context, caller, params, { timeoutMs }) => {

@@ -1,5 +1,5 @@
-// Everything that the handlers of the server work with, and the type of a handler. The caller is a parameter, so one table of handlers
-// serves all connections.
+// Everything that the handlers of the server work with, and the type of a handler. The caller is a parameter, so one
+// table of handlers serves all connections.
 
 import type { Logger } from 'pino';
 import type * as v from 'valibot';

@@ -1,4 +1,5 @@
-// Serves daemons: one RpcConnection each, all methods of codec/tracker/tracker-rpc.ts. Knows the engine by its interface only.
+// Serves daemons: one RpcConnection each, all methods of codec/tracker/tracker-rpc.ts. Knows the engine by its
+// interface only.
 
 import type { TLSSocket } from 'node:tls';
 import { MtError } from '../../../codec/errors.ts';

@@ -1,5 +1,5 @@
-// The streams that have an event to send. They are served for a bounded time in each turn of the event loop, so that many watchers delay
-// no other work, and all changes until a stream's turn leave as one event.
+// The streams that have an event to send. They are served for a bounded time in each turn of the event loop, so that
+// many watchers delay no other work, and all changes until a stream's turn leave as one event.
 import { DELIVERY_MS_MAX } from '../base/settings.ts';
 
 export interface Deliverable {

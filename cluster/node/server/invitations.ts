@@ -12,7 +12,7 @@ import type { State } from '../../state/model/state.ts';
 import { hasJoinedAll, requireInvitation, requireUsableInvitation } from '../../state/rules/accounts/invitations.ts';
 import { storeWithCode } from '../../state/rules/groups/store.ts';
 import { randomToken } from '../base/tokens.ts';
-import { similarUser, gatewayLoginFields, verifyPassword } from './accounts.ts';
+import { gatewayLoginFields, similarUser, verifyPassword } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { acceptLoginCode, describeLoginCode, logInByCode, loginCodeIn } from './login-codes.ts';

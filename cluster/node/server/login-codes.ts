@@ -92,7 +92,10 @@ export function acceptLoginCode({ state }: ServerContext, actor: Actor, code: Lo
 }
 
 /** Generates a login code, and returns its hashed form for the log and its text for the user. */
-export function generateLoginCode({ state, members, key }: ServerContext): { hashed: HashedCode; issued: IssuedLoginCode } {
+export function generateLoginCode({ state, members, key }: ServerContext): {
+  hashed: HashedCode;
+  issued: IssuedLoginCode;
+} {
   const generated = generateInvitation();
   const rank = ({ host }: Address): number => (isLoopback(host) ? 1 : 0);
   const addresses = members().map(({ address }) => address);

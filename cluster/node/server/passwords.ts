@@ -8,7 +8,10 @@ import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import type { PasswordHash } from '../../state/log/types.ts';
 import { FairQueue } from './fair-queue.ts';
 
-/** OWASP's scrypt settings with N = 2^15: 32 MiB and some 60 ms each. Stored with each hash, so they can be raised later. */
+/**
+ * OWASP's scrypt settings with N = 2^15: 32 MiB and some 60 ms each. Stored with each hash, so they can be raised
+ * later.
+ */
 const COST = { n: 2 ** 15, r: 8, p: 1 } as const;
 /** Concurrent jobs: half of libuv's four threads, leaving the others for file I/O and DNS. */
 const AT_ONCE = 2;

@@ -5,7 +5,9 @@ import type { HandlerTable } from './context.ts';
 import { treeQueryHandler } from './tree.ts';
 
 export const pathHandlers: HandlerTable<keyof typeof pathReads> = {
-  find_entry: treeQueryHandler(({ state, leases }, actor, params) => findEntry(state(), actor, params, leases.servablePiecesOf)),
+  find_entry: treeQueryHandler(({ state, leases }, actor, params) =>
+    findEntry(state(), actor, params, leases.servablePiecesOf),
+  ),
   list_directory: treeQueryHandler(({ state, leases }, actor, params) =>
     listDirectory(state(), actor, params, leases.servablePiecesOf),
   ),

@@ -1,5 +1,6 @@
-// Handles reports of daemons about peers that they banned for wrong data. Each report counts once, and a daemon that reports too much is
-// ignored. A report goes into the log for people to read and has no other effect, so a false one harms nobody.
+// Handles reports of daemons about peers that they banned for wrong data. Each report counts once, and a daemon that
+// reports too much is ignored. A report goes into the log for people to read and has no other effect, so a false one
+// harms nobody.
 import { LRUCache } from 'lru-cache';
 import { REPORTS_PER_USER } from '../base/settings.ts';
 import { AddressRateLimit } from './address-budgets.ts';

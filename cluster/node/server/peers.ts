@@ -1,4 +1,5 @@
-// Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, and reports of banned peers.
+// Methods of daemons about each other: whether the bearers of tickets are still allowed to fetch, and reports of banned
+// peers.
 import { requireSession } from '../../state/access/guards.ts';
 import { isSharer, mayUseGroup, ticketBearerStatus } from '../../state/lookups.ts';
 import { findFile } from '../../state/queries/locating.ts';

@@ -17,9 +17,10 @@ import type { State } from '../../state/model/state.ts';
 import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
-import { resolveVersion, locateFile } from '../../state/queries/locating.ts';
+import { locateFile, resolveVersion } from '../../state/queries/locating.ts';
 import { findDisplayName, listColleagues, listOwnGroups } from '../../state/queries/people-queries.ts';
 import {
+  allPiecesServable,
   listFiles,
   listGroups,
   listInvitations,
@@ -29,7 +30,6 @@ import {
   listSeeders,
   listSessions,
   type ServablePiecesOf,
-  allPiecesServable,
 } from '../../state/queries/queries.ts';
 import { listRemoved } from '../../state/queries/trash.ts';
 import { history, listVersions } from '../../state/queries/version-queries.ts';
@@ -81,7 +81,9 @@ function counting<P, R>(
     await context.engine.readBarrier(call.timeoutMs);
     const { leases } = context;
     const servablePiecesOf = leases.areSharesWhole ? allPiecesServable : leases.servablePiecesOf;
-    return timeSliced(() => query(context.state(), actorOf(caller, params), params, servablePiecesOf, leases.damagedIn));
+    return timeSliced(() =>
+      query(context.state(), actorOf(caller, params), params, servablePiecesOf, leases.damagedIn),
+    );
   };
 }
 
@@ -147,7 +149,10 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   const info = requireSessionInfo(context.state(), actor);
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
-  const details = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
+  const details = {
+    downloads: rowsThatFit(downloads, PARTIALS_MAX),
+    shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX),
+  };
   const pace = caller.version() < PROTOCOL_SINCE.loadControl ? 1 : context.leases.pace;
   caller.setPace(pace);
   if (online) context.leases.heartbeat(session, epoch, details, performance.now(), pace);

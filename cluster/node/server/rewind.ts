@@ -1,4 +1,5 @@
-// The reads of codec/tracker/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over many turns of the event loop.
+// The reads of codec/tracker/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over
+// many turns of the event loop.
 
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';

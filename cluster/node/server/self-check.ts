@@ -14,7 +14,7 @@ import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
-import { respondsToSmallPackets, LARGE_LOST } from '../../../codec/service/large-packets.ts';
+import { LARGE_LOST, respondsToSmallPackets } from '../../../codec/service/large-packets.ts';
 import type { DialVerdict } from '../../../codec/tracker/tracker-rpc.ts';
 import { isTunnelled } from '../../../codec/tracker/tunnelled.ts';
 import { PROTOCOL_SINCE } from '../../../codec/versions.ts';

@@ -1,4 +1,5 @@
-// The health of the `mt server` that runs this tracker. Invariant: health that is older than HEALTH_AGE_MS_MAX is never returned.
+// The health of the `mt server` that runs this tracker. Invariant: health that is older than HEALTH_AGE_MS_MAX is never
+// returned.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEALTH_AGE_MS_MAX, type Health, unknownHealth } from '../../../codec/tracker/health.ts';
 

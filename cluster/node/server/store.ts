@@ -1,4 +1,5 @@
-// The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the hash.
+// The daemons' methods that concern the server's store. The secret of its code is hashed here; the log gets only the
+// hash.
 
 import { hashInvitationSecret } from '../../../codec/auth/invitation.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';

@@ -1,5 +1,5 @@
-// The methods of a synced folder (codec/tracker/tree-rpc.ts): its commits and its reads. The state decides; this file adds the epoch, the
-// manifests and the data from heartbeats.
+// The methods of a synced folder (codec/tracker/tree-rpc.ts): its commits and its reads. The state decides; this file
+// adds the epoch, the manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { timeSliced } from '../../../codec/time-slices.ts';
@@ -46,7 +46,12 @@ const commit: Handler<'commit'> = async (
   // Older rules cannot log it, and links then behave as released. This tracker may only be behind with the upgrade.
   if (replaced && context.state().version < RULES_SINCE.liveLinks) await context.engine.readBarrier(timeoutMs);
   const replacedField = context.state().version >= RULES_SINCE.liveLinks && { replaced };
-  const payload = payloadOfCommit({ ...params, ...replacedField, steps, evict: withoutDamaged(context, caller, params) });
+  const payload = payloadOfCommit({
+    ...params,
+    ...replacedField,
+    steps,
+    evict: withoutDamaged(context, caller, params),
+  });
   const puts = params.steps.filter((step) => step.op === 'put');
   const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
   const requester = { request, session, fingerprint: caller.fingerprint };

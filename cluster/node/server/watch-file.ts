@@ -1,5 +1,5 @@
-// The watch_file stream: the daemons that have one file, first all of them, then each change. It ends when the file leaves the group, or
-// with an error when the watcher may no longer see it or reads too slowly.
+// The watch_file stream: the daemons that have one file, first all of them, then each change. It ends when the file
+// leaves the group, or with an error when the watcher may no longer see it or reads too slowly.
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { PEERS_REPORTED_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';

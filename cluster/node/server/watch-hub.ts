@@ -1,7 +1,9 @@
-// Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a Raft snapshot replaced the
-// state, or a stream is too slow, it starts again from the beginning. This file owns no connection; a stream ends by its own signal.
+// Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a Raft
+// snapshot replaced the state, or a stream is too slow, it starts again from the beginning. This file owns no
+// connection; a stream ends by its own signal.
 //
-// Streams are indexed by user, group and file, so a change visits only those of its own group, and each session once for a command.
+// Streams are indexed by user, group and file, so a change visits only those of its own group, and each session once
+// for a command.
 import type { Applied, StateEvent } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import { EVENT_ROWS_MAX } from '../base/settings.ts';

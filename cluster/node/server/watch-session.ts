@@ -167,7 +167,9 @@ class SessionStream implements SessionWatcher {
     else draft.changed_files.push(row);
   }
 
-  /** Revokes the transfers and shares of a user, or of one of the user's computers, and reports the group's new epoch. */
+  /**
+   * Revokes the transfers and shares of a user, or of one of the user's computers, and reports the group's new epoch.
+   */
   #revoke(group_id: string, user_id: string, fingerprint: string | null): void {
     this.#addEpoch(group_id);
     this.#draft().revoked.push({ user_id, fingerprint, group_id });

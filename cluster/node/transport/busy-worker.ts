@@ -1,4 +1,5 @@
-// The thread of busy-signals.ts. It keeps a connection to each other tracker, and writes to them while the main thread's event loop stalls.
+// The thread of busy-signals.ts. It keeps a connection to each other tracker, and writes to them while the main
+// thread's event loop stalls.
 import { connect, type TLSSocket } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Address } from '../../../codec/ids.ts';

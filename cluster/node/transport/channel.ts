@@ -1,5 +1,5 @@
-// The connection that this tracker opened to one other tracker. When it breaks, it is opened again after growing pauses. All calls of
-// this tracker go out here; the other tracker's calls come in on its own connection.
+// The connection that this tracker opened to one other tracker. When it breaks, it is opened again after growing
+// pauses. All calls of this tracker go out here; the other tracker's calls come in on its own connection.
 
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../../../codec/auth/identity.ts';

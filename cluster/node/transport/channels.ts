@@ -1,5 +1,5 @@
-// All connections between this tracker and the others. It sends Raft messages by node id. A tracker whose disk was wiped gets a new id,
-// so it never receives messages for its former self.
+// All connections between this tracker and the others. It sends Raft messages by node id. A tracker whose disk was
+// wiped gets a new id, so it never receives messages for its former self.
 import type { TLSSocket } from 'node:tls';
 import {
   decodeRaftMessage,
@@ -13,8 +13,8 @@ import {
   channelPayloadMax,
   decodeOutcomes,
   decodeProposals,
-  type ForwardedProposal,
   type ForwardedOutcome,
+  type ForwardedProposal,
   PROPOSE_FRAME,
   PROPOSED_FRAME,
 } from '../../../codec/cluster/tracker-channel.ts';
@@ -134,7 +134,10 @@ export class Channels {
     if (hello) this.#host.onBusy(hello.incarnation);
   }
 
-  /** Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no channel: Raft repeats. */
+  /**
+   * Queues a message; it leaves with `flush`, or at the end of the turn. Silently lost when there is no channel: Raft
+   * repeats.
+   */
   send(message: Message): void {
     if (message.type === 'install_snapshot') return; // ends the Raft snapshot's own stream
     const rpc = this.#byNode.get(message.to)?.rpc;

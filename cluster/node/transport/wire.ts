@@ -1,5 +1,5 @@
-// Translates between the messages of the consensus core and their form on the wire (codec/cluster/raft-messages.ts), where manifests travel with
-// the entries.
+// Translates between the messages of the consensus core and their form on the wire (codec/cluster/raft-messages.ts),
+// where manifests travel with the entries.
 //
 // Entries travel as plain rows, because generic CBOR would cost more than the consensus.
 import { hash } from 'node:crypto';

@@ -1,5 +1,5 @@
-// The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
-// unless PASSIVE lists it, so a new command is refused to readers by default.
+// The role and lock check that every command passes before its rule runs. A command that names a group counts as a
+// change of that group unless PASSIVE lists it, so a new command is refused to readers by default.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';

@@ -49,7 +49,10 @@ const VISITORS = '/visitors';
 type Count = readonly [kind: Kind, key: string];
 
 /** Reports whether the daemon has logged in as this user before. */
-export function isKnownDevice(state: State, { userId, fingerprint }: Pick<LoginAttempt, 'userId' | 'fingerprint'>): boolean {
+export function isKnownDevice(
+  state: State,
+  { userId, fingerprint }: Pick<LoginAttempt, 'userId' | 'fingerprint'>,
+): boolean {
   return (state.users.get(userId)?.daemons.get(fingerprint)?.device ?? null) !== null;
 }
 

@@ -1,5 +1,5 @@
-// Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one error, and none
-// changes anything.
+// Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one
+// error, and none changes anything.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';

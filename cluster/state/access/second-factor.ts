@@ -1,6 +1,6 @@
 // Read-only queries on second factors: which accounts need one, and the state of authenticators and login codes.
 
-import { loginCodeMismatchError, loginCodeExpiredError } from '../../../codec/auth/invitation.ts';
+import { loginCodeExpiredError, loginCodeMismatchError } from '../../../codec/auth/invitation.ts';
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 import { WRONG_CODES_MAX } from '../base/limits.ts';
 import { isPastDate } from '../model/clock.ts';

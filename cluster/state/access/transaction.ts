@@ -1,5 +1,6 @@
-// Everything that the handler of a command works with: the state, the caller, and the list of events. A handler first checks everything,
-// then changes the state and reports events. If it throws an MtError before the first change, this error is the reply.
+// Everything that the handler of a command works with: the state, the caller, and the list of events. A handler first
+// checks everything, then changes the state and reports events. If it throws an MtError before the first change, this
+// error is the reply.
 
 import type { Actor, CommandType, Payloads, ResultOf, StateEvent } from '../log/types.ts';
 import type { Session } from '../model/records.ts';

@@ -1,4 +1,5 @@
-// Hashes and salts are kept as lower-case hex: a flat string costs a third of a small typed array, and compares with ===.
+// Hashes and salts are kept as lower-case hex: a flat string costs a third of a small typed array, and compares with
+// ===.
 
 const DIGITS = '0123456789abcdef';
 const CODES: readonly number[] = Array.from(DIGITS, (digit) => digit.charCodeAt(0));

@@ -1,5 +1,5 @@
-// The state's own limits, each with its reason. All of them are part of the deterministic behaviour: changing one needs new rules
-// (RULES_VERSION in codec/tracker/logged-commands.ts), or nodes of different builds would disagree.
+// The state's own limits, each with its reason. All of them are part of the deterministic behaviour: changing one needs
+// new rules (RULES_VERSION in codec/tracker/logged-commands.ts), or nodes of different builds would disagree.
 
 import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../codec/time.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -65,7 +65,10 @@ export const KEEPER_QUOTA_FACTOR = 10;
 /** Daemons of one user that keep the same group. */
 export const KEEPERS_PER_MEMBER_MAX = 64;
 
-/** Retired computers that a group remembers, besides those still logged in. An older one that returns does a safe first sync. */
+/**
+ * Retired computers that a group remembers, besides those still logged in. An older one that returns does a safe first
+ * sync.
+ */
 export const RETIREMENTS_PER_GROUP_MAX = 1_000;
 
 /** Earlier versions of one file that are remembered; older ones are thinned out. */
@@ -82,14 +85,17 @@ export const JOB_ROWS_PER_COMMAND = 500;
 /** Folder records of one user in one group: several for each of the computers that may keep it. */
 export const FOLDERS_PER_MEMBER_MAX = 256;
 /**
- * Removed paths and directory moves that the change feed remembers beyond the group's history. A folder that missed older ones reloads the
- * tree.
+ * Removed paths and directory moves that the change feed remembers beyond the group's history. A folder that missed
+ * older ones reloads the tree.
  */
 export const TOMBSTONES_KEPT = 200_000;
 export const MOVES_KEPT = 10_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
-/** Entries that the directory moves of one commit may have to handle singly, at about 40 µs each. Most moves handle none. */
+/**
+ * Entries that the directory moves of one commit may have to handle singly, at about 40 µs each. Most moves handle
+ * none.
+ */
 export const MOVED_SINGLY_MAX = 2_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;

@@ -1,6 +1,7 @@
-// The contents that a path held before, as one string of fixed-width hash prefixes, oldest first. It outlives the versions themselves, so
-// a folder restored from an old backup can tell an outdated file from an edit.
-// Since rules 5 it also has the contents that were lost. Nobody replaced those, so a copy of one is not outdated, but a purge must reach it.
+// The contents that a path held before, as one string of fixed-width hash prefixes, oldest first. It outlives the
+// versions themselves, so a folder restored from an old backup can tell an outdated file from an edit.
+// Since rules 5 it also has the contents that were lost. Nobody replaced those, so a copy of one is not outdated, but a
+// purge must reach it.
 import { PAST_CONTENTS_MAX } from './limits.ts';
 
 /** The length of a prefix: 48 bits in hex. */

@@ -1,6 +1,6 @@
-// A sorted list that stays cheap at any size: blocks of at most 128 items, found by binary search. Insert, delete and seek cost
-// O(log n) comparisons and one short memory move; iteration is in key order, which listings page by and replicas share.
-// Owns order only; it holds whatever items it is given and never copies or changes them.
+// A sorted list that stays cheap at any size: blocks of at most 128 items, found by binary search. Insert, delete and
+// seek cost O(log n) comparisons and one short memory move; iteration is in key order, which listings page by and
+// replicas share. Owns order only; it holds whatever items it is given and never copies or changes them.
 
 /** Moving 64 pointers costs less than the search that finds the place. */
 const BLOCK_ITEMS_MAX = 128;

@@ -24,7 +24,10 @@ const HEADER_SIZE = 9;
 const TYPE_LENGTH_MAX = 64;
 const SLAB_SIZE = 64 * 1024;
 
-/** A committed command that this build does not know. Skipping it would make this node differ from the others: it must halt. */
+/**
+ * A committed command that this build does not know. Skipping it would make this node differ from the others: it must
+ * halt.
+ */
 export class UnknownCommandError extends Error {
   constructor(what: string) {
     super(`${what} is not known to this program: update it before it can go on`);

@@ -1,5 +1,6 @@
-// Decides what may enter the log, and what an entry that is in it means. Both depend on the log rules in force, not on the release:
-// a tracker of an earlier release must be able to apply every entry, and every later release must refuse the same ones.
+// Decides what may enter the log, and what an entry that is in it means. Both depend on the log rules in force, not on
+// the release: a tracker of an earlier release must be able to apply every entry, and every later release must refuse
+// the same ones.
 
 import { MtError } from '../../../codec/errors.ts';
 import { rulesNeeded } from '../../../codec/tracker/since.ts';
@@ -8,7 +9,9 @@ import { decodeCommand, encodeCommand, UnknownCommandError } from './commands.ts
 import { payloads } from './payloads.ts';
 import type { Command } from './types.ts';
 
-/** Release 0.4.0 applied every command of these rules under any earlier ones too, and its logs must replay unchanged. */
+/**
+ * Release 0.4.0 applied every command of these rules under any earlier ones too, and its logs must replay unchanged.
+ */
 const RULES_READ_MIN = 4;
 
 /** A command that may enter the log once `rules` are in force. */
@@ -18,7 +21,10 @@ export interface CheckedCommand {
   readonly rules: number;
 }
 
-/** Encodes a command for a log under `rulesInForce`, and checks the bytes. @throws MtError PROTOCOL, as `checkForLog`. */
+/**
+ * Encodes a command for a log under `rulesInForce`, and checks the bytes.
+ * @throws MtError PROTOCOL, as `checkForLog`.
+ */
 export function encodeForLog(command: Command, rulesInForce: number): CheckedCommand {
   const checked = checkForLog(encodeCommand(command));
   return checked.rules <= rulesInForce ? checked : checkForLog(encodeCommand(withoutUndefined(command)));

@@ -19,7 +19,7 @@ import {
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
 import { appEditSchema, appUploadEntries, createAppPasswordEntries } from '../../../codec/tracker/app-rpc.ts';
 import { auditDaysSchema, downloadReportEntries } from '../../../codec/tracker/audit-rpc.ts';
-import { totpSecretSchema, hashedCodeSchema, recoveryHashesSchema } from '../../../codec/tracker/factor-rpc.ts';
+import { hashedCodeSchema, recoveryHashesSchema, totpSecretSchema } from '../../../codec/tracker/factor-rpc.ts';
 import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
 import { fileFields, loggedCommands, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
@@ -103,7 +103,9 @@ export const payloads = {
   register_client: v.strictObject({ client_id: tokenSchema }),
 
   create_user: v.strictObject({ user_id: idSchema, password: passwordHashSchema }),
-  /** The receiving tracker has verified the password against the hash of `password_version` (lookups.ts, credentials). */
+  /**
+   * The receiving tracker has verified the password against the hash of `password_version` (lookups.ts, credentials).
+   */
   login: v.strictObject({
     user_id: idSchema,
     password_version: countSchema,
@@ -147,7 +149,10 @@ export const payloads = {
     }),
   ),
   accept_invitation: since(2, v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema })),
-  /** From the leader: these daemons were reported by no tracker for a lease's length. `seen_at`: Unix ms of their last heartbeat, if not now. */
+  /**
+   * From the leader: these daemons were reported by no tracker for a lease's length. `seen_at`: Unix ms of their last
+   * heartbeat, if not now.
+   */
   expire: v.strictObject({
     sessions: v.pipe(
       v.array(

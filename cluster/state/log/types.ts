@@ -5,7 +5,8 @@
  *
  *   commands.ts  encodeCommand(command) → bytes           what a log entry's data is; `at` may still be 0
  *                stampCommand(bytes, atMs)                 the leader writes the time in place, without decoding
- *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed; UnknownCommandError: halt the node.
+ *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed; UnknownCommandError: halt
+ *                the node.
  *   gate.ts      checkForLog(bytes), readEntry(bytes, rules)   what may enter the log, and what a committed entry means
  *   open.ts      createState(database), loadState(database) → State
  *   state.ts     state.save()                              writes what is pending; the caller then commits
@@ -97,8 +98,8 @@ export interface Applied {
 }
 
 /**
- * Why a session ended: `replaced` by another user's login on the same daemon, `renewed` by another login of the same user there
- * (its shares stay available and its transfers need no cut).
+ * Why a session ended: `replaced` by another user's login on the same daemon, `renewed` by another login of the same
+ * user there (its shares stay available and its transfers need no cut).
  */
 export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
 
@@ -154,7 +155,10 @@ export type StateEvent =
   | { readonly type: 'server_named'; readonly display_name: string | null }
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
   | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & GroupParams & UserParams)
-  /** Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then has a new epoch. */
+  /**
+   * Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then
+   * has a new epoch.
+   */
   | ({ readonly type: 'computer_retired'; readonly barred: boolean } & GroupParams & DaemonParams)
   | ({ readonly type: 'owner_changed'; readonly previous: string } & GroupParams & UserParams)
   /** Whether everyone may now change its files, or only their publishers and the owner. */
@@ -185,7 +189,10 @@ export type StateEvent =
   | ({ readonly type: 'file_fetched'; readonly version: number } & FileParams & UserParams)
   /** The commit's other fetches (NAMED_FETCHES_MAX). */
   | ({ readonly type: 'files_fetched'; readonly files: number } & GroupParams & UserParams)
-  /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
+  /**
+   * The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file
+   * in it.
+   */
   | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & FileParams & UserParams)
   /** The last event of an applied commit. `reported`: the folder's mode, name, state or applied revision changed. */
   | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & GroupParams & DaemonParams)
@@ -218,7 +225,9 @@ export type StateEvent =
     } & FileParams)
   /** Since rules 5: the last copy of this version left with that member. `file_removed` or `file_restored` follows. */
   | ({ readonly type: 'file_lost'; readonly version: number } & FileParams & UserParams)
-  /** This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own. */
+  /**
+   * This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own.
+   */
   | ({ readonly type: 'keeping_began' | 'keeping_ended' } & GroupParams & DaemonParams)
   /** `user_id` created the invitation. Without a group, it only grants an account. */
   | ({

@@ -1,5 +1,5 @@
-// The audit trail's rows (log rules 7). rules/cluster/audit.ts decides what becomes one. Only age removes a row, so nobody can push
-// another's out. Rows name accounts and groups as text, because they outlive both.
+// The audit trail's rows (log rules 7). rules/cluster/audit.ts decides what becomes one. Only age removes a row, so
+// nobody can push another's out. Rows name accounts and groups as text, because they outlive both.
 
 import { LIMIT, storedName } from '../storage/database.ts';
 import type { Storage } from '../storage/storage.ts';

@@ -2,8 +2,9 @@
 // is for everything that waits or expires. It sums the time between commands, so a briefly wrong wall clock adds an
 // hour of error at most, and has no lasting effect.
 //
-// `elapsed` stands still while the trackers are off. So the tracker that receives a link, an invitation or an app password also
-// compares its date with the wall clock. That only refuses a request: what a wrong clock has refused works again once it is set right.
+// `elapsed` stands still while the trackers are off. So the tracker that receives a link, an invitation or an app
+// password also compares its date with the wall clock. That only refuses a request: what a wrong clock has refused
+// works again once it is set right.
 
 import { HOUR_MS } from '../../../codec/time.ts';
 import type { State } from './state.ts';

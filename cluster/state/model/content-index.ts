@@ -1,6 +1,7 @@
-// Finds the versions that have a content. Hashes are random, so an ordinary index would dirty one page for each new file, and the disk writes
-// for a file would grow with the number of files. This index has two levels: new keys go to a small one, which is merged into the large one
-// in key order, so each page of that takes many keys at once. It is local, and derived from the table `entries`.
+// Finds the versions that have a content. Hashes are random, so an ordinary index would dirty one page for each new
+// file, and the disk writes for a file would grow with the number of files. This index has two levels: new keys go to a
+// small one, which is merged into the large one in key order, so each page of that takes many keys at once. It is
+// local, and derived from the table `entries`.
 import { LIMIT } from '../storage/database.ts';
 import type { Storage } from '../storage/storage.ts';
 

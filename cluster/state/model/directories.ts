@@ -1,6 +1,7 @@
 /**
- * Directory numbers. Entries, versions and spans are addressed by (directory number, name), so moving a directory changes its row here and
- * nothing below it. A directory has a row while anything is stored in it, also after its entry was removed: its deleted files stay in it.
+ * Directory numbers. Entries, versions and spans are addressed by (directory number, name), so moving a directory
+ * changes its row here and nothing below it. A directory has a row while anything is stored in it, also after its entry
+ * was removed: its deleted files stay in it.
  *
  * The top of a group has the group's number and no row. Groups have odd numbers, and directories even ones.
  */

@@ -1,4 +1,5 @@
-// The display names of users, groups and the server. Invariant: a group's name is neither the name nor the id of another group, ignoring case.
+// The display names of users, groups and the server. Invariant: a group's name is neither the name nor the id of
+// another group, ignoring case.
 
 import type { NameSubject } from '../../../codec/tracker/people-api.ts';
 import type { Row } from '../storage/content-hash.ts';

@@ -43,7 +43,8 @@ export class Entries {
   readonly table: Table<typeof ENTRIES>;
   readonly contents: ContentIndex;
   readonly #state: State;
-  // Of the command that is being applied. Invariant: the place of an unwritten row, and the content of a new one, are cached.
+  // Of the command that is being applied. Invariant: the place of an unwritten row, and the content of a new one, are
+  // cached.
   readonly #byRowid = new Map<number, Entry>();
   readonly #places = new Map<number, Map<string, Rows>>();
   readonly #twins = new Map<string, Twins>();
@@ -186,7 +187,12 @@ export class Entries {
    * Returns the versions with this content in the next `limit` ranks, and the last of these ranks; undefined at the
    * end.
    */
-  pageWithContent(group: Group, hash: string, after: number, limit: number): { files: File[]; until: number } | undefined {
+  pageWithContent(
+    group: Group,
+    hash: string,
+    after: number,
+    limit: number,
+  ): { files: File[]; until: number } | undefined {
     this.write();
     const until = this.contents.ranks(prefixOf(group.number, hash), after, limit).at(-1);
     return until === undefined

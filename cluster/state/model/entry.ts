@@ -1,5 +1,5 @@
-// One row of a group's tree, and its form in SQLite. A path has at most one current row: a file with its current version, a directory, a symlink
-// or a tombstone. Each earlier version of a file is a further row at the same place.
+// One row of a group's tree, and its form in SQLite. A path has at most one current row: a file with its current
+// version, a directory, a symlink or a tombstone. Each earlier version of a file is a further row at the same place.
 import { pathProblem } from '../../../codec/group-path.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
 import type { RowOf, Stored } from '../storage/table.ts';
@@ -56,7 +56,10 @@ export const ENTRIES = {
     hash: 'hex',
     sha1: 'hex',
     target: 'text',
-    /** Symlink: how many `..` lead its target. File: `fallbackTo`, or else minus `writer`. They share the column so that released state files keep their format. */
+    /**
+     * Symlink: how many `..` lead its target. File: `fallbackTo`, or else minus `writer`. They share the column so that
+     * released state files keep their format.
+     */
     climb: 'count',
     past: 'text',
   },
@@ -84,7 +87,10 @@ export class Entry implements Attributes {
   /** The last component of the path. */
   leaf: string;
   kind: EntryKind;
-  /** Whose metadata quota it counts against, and who may change a file or symlink. Null for a directory that no user made. */
+  /**
+   * Whose metadata quota it counts against, and who may change a file or symlink. Null for a directory that no user
+   * made.
+   */
   publisher: User | null;
 
   // Fields of a path's current row, since rules 3.
@@ -122,7 +128,10 @@ export class Entry implements Attributes {
   removed = false;
   /** Log index at which it became current; 0 if it was retired before rules 3. */
   began = 0;
-  /** Since rules 5, of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a new content. Otherwise 0. */
+  /**
+   * Since rules 5, of a version that stands in for a lost one: `began` of the version that it repeats, or its own for a
+   * new content. Otherwise 0.
+   */
   fallbackTo = 0;
   /** Since rules 6, of a version that an app password wrote: `AppPassword.writer`. Otherwise 0. A fallback has none. */
   writer = 0;

@@ -1,5 +1,5 @@
-// The events that members find in `mt history`. history.ts decides what becomes one. Rows name users and files as they were called then,
-// because they outlive both.
+// The events that members find in `mt history`. history.ts decides what becomes one. Rows name users and files as they
+// were called then, because they outlive both.
 
 import { LIMIT } from '../storage/database.ts';
 import { paged } from '../storage/sequences.ts';
@@ -25,7 +25,9 @@ const EVENTS = {
     hidden: 'flag',
   },
   local: {
-    /** Its place among the command's events. Trackers of release 0.3.0 may disagree on it when an account is removed. */
+    /**
+     * Its place among the command's events. Trackers of release 0.3.0 may disagree on it when an account is removed.
+     */
     position: 'count',
   },
   indexes: { age: 'tree, log_index, position', file: "tree, file, log_index, position WHERE file > ''" },

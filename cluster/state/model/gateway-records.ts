@@ -1,5 +1,12 @@
-// The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the gateway's sessions.
-import type { LINK_TRUST_SUSPENSIONS, LINK_ENTRY_SUSPENSIONS, LinkMakers, LinkMode, LinkSuspension } from '../../../codec/tracker/link-api.ts';
+// The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the
+// gateway's sessions.
+import type {
+  LINK_ENTRY_SUSPENSIONS,
+  LINK_TRUST_SUSPENSIONS,
+  LinkMakers,
+  LinkMode,
+  LinkSuspension,
+} from '../../../codec/tracker/link-api.ts';
 import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { type RecordStorage, StateRecord } from '../storage/record-storage.ts';
@@ -46,7 +53,9 @@ export interface LinkTerms {
   readonly password: StoredPassword | null;
   /** Whether the link follows its entry through moves. */
   readonly isLive: boolean;
-  /** The fingerprint of the maker's computer or browser; '' if it may be any of them, as for a link from before rules 5. */
+  /**
+   * The fingerprint of the maker's computer or browser; '' if it may be any of them, as for a link from before rules 5.
+   */
   readonly computer: string;
 }
 
@@ -143,7 +152,10 @@ export class GatewayKeys extends StateRecord {
   }
 }
 
-/** The log index at which content was last purged, or a group ended. A gateway empties its cache when it changes. There is one at most. */
+/**
+ * The log index at which content was last purged, or a group ended. A gateway empties its cache when it changes. There
+ * is one at most.
+ */
 export class LastPurge extends StateRecord {
   readonly index: number;
 

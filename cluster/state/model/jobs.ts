@@ -1,6 +1,6 @@
-// Work that may be too much for one command. The command that causes it starts a job and does its first part. While jobs remain, the leader
-// logs `expire`, and each of those commands continues the job whose turn it is (job-runner.ts). Progress is counted in rows, never in time,
-// so all trackers stop at the same row.
+// Work that may be too much for one command. The command that causes it starts a job and does its first part. While
+// jobs remain, the leader logs `expire`, and each of those commands continues the job whose turn it is (job-runner.ts).
+// Progress is counted in rows, never in time, so all trackers stop at the same row.
 import { type Compare, compareText, SortedList } from '../base/sorted-list.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-storage.ts';

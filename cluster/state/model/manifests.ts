@@ -1,5 +1,6 @@
-// The manifests of a group's versions, once for each content. They arrive beside the log's entries, and a replayed log may no longer have
-// those of versions that were forgotten long ago. So the table is local: no command's outcome depends on it.
+// The manifests of a group's versions, once for each content. They arrive beside the log's entries, and a replayed log
+// may no longer have those of versions that were forgotten long ago. So the table is local: no command's outcome
+// depends on it.
 import { treeSizeIn } from '../../../codec/content/manifest.ts';
 import { StateDamageError } from '../storage/database.ts';
 import type { Table } from '../storage/table.ts';
@@ -17,7 +18,10 @@ const MANIFESTS = {
   indexes: {},
 } as const;
 
-/** A large manifest counts as many rows toward the next save, because unsaved pages stay in memory and a save blocks the tracker. */
+/**
+ * A large manifest counts as many rows toward the next save, because unsaved pages stay in memory and a save blocks the
+ * tracker.
+ */
 const BYTES_PER_WRITE = 128;
 
 /** Looks up a manifest attached to the command, by its hash in hex. */

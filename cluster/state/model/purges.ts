@@ -1,4 +1,5 @@
-// What was purged from each group. These rows never expire, and name paths as text, because they outlive the directories.
+// What was purged from each group. These rows never expire, and name paths as text, because they outlive the
+// directories.
 import { parentOf } from '../../../codec/group-path.ts';
 import { pastPrefixOf } from '../base/past-contents.ts';
 import type { Stored, Table } from '../storage/table.ts';
@@ -23,8 +24,8 @@ const PURGES = {
 } as const;
 
 /**
- * In place of a hash, since rules 5: some content was purged at the path. A bundle's files are known only by that. Plain files get this row
- * too, because whether a content is a bundle is not replicated.
+ * In place of a hash, since rules 5: some content was purged at the path. A bundle's files are known only by that.
+ * Plain files get this row too, because whether a content is a bundle is not replicated.
  */
 export const ANY_CONTENT = '*';
 

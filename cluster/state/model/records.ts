@@ -1,7 +1,7 @@
 /**
- * The records that stay in memory, and how they hang together. Each has a `row()`: flat, canonical, as it is stored and hashed
- * (stored-records.ts reads it back). Lists by user and by daemon are derived from the rows; state.ts keeps both in step. What grows with the
- * number of files is in model/.
+ * The records that stay in memory, and how they hang together. Each has a `row()`: flat, canonical, as it is stored and
+ * hashed (stored-records.ts reads it back). Lists by user and by daemon are derived from the rows; state.ts keeps both
+ * in step. What grows with the number of files is in model/.
  *
  *   User ──< Daemon >── Session?          a daemon of a user is here while something is known of it
  *    │          └── SharerSet ──< Entry   shares outlive the session: the next login brings them back
@@ -17,7 +17,10 @@ import type { GatewaySession } from './gateway-records.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
 import type { Folder, Tree } from './tree-records.ts';
 
-/** The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those that are missing here. */
+/**
+ * The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those
+ * that are missing here.
+ */
 export const TABLE = {
   user: 1,
   group: 2,

@@ -1,4 +1,5 @@
-// When each revision of a tree was made. It turns a time into a revision, and with its time a revision identifies a log (cursors.ts).
+// When each revision of a tree was made. It turns a time into a revision, and with its time a revision identifies a log
+// (cursors.ts).
 import { hasOldRules } from '../base/limits.ts';
 import { LIMIT } from '../storage/database.ts';
 import type { Table } from '../storage/table.ts';

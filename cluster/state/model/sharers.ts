@@ -1,6 +1,7 @@
-// The daemons that have a version of a file. Most files of a group have the same ones, so each distinct set is stored once, and a version
-// names its set by number. A member who leaves is taken out of the sets, and no version is rewritten for that.
-// Since rules 5 a set is stored only when a version is written with it, so an entry that adds many holders stores one set, not one for each.
+// The daemons that have a version of a file. Most files of a group have the same ones, so each distinct set is stored
+// once, and a version names its set by number. A member who leaves is taken out of the sets, and no version is
+// rewritten for that. Since rules 5 a set is stored only when a version is written with it, so an entry that adds many
+// holders stores one set, not one for each.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { compareText } from '../base/sorted-list.ts';

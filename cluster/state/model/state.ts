@@ -7,9 +7,11 @@
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';
 import { invariant } from '../base/bytes.ts';
-import { FILES_PER_USER_DEFAULT, JOB_ROWS_PER_COMMAND, GROUPS_PER_USER_RULES_1 } from '../base/limits.ts';
+import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_RULES_1, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
+import { SortedList } from '../base/sorted-list.ts';
 import type { Sha256, UserLimits } from '../log/types.ts';
 import type { Database } from '../storage/database.ts';
+import { RecordStorage } from '../storage/record-storage.ts';
 import { Storage } from '../storage/storage.ts';
 import { AppPasswords } from './app-passwords.ts';
 import { Audit } from './audit.ts';
@@ -26,16 +28,39 @@ import { type ManifestSource, Manifests, noManifests } from './manifests.ts';
 import { Operators } from './operators.ts';
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import { Purges } from './purges.ts';
-import { type Redemption, byGroup, Daemon, type Device, type Exclusion, type Group, type Invitation, type Member, NO_REQUESTS, noCounts, requestList, type Session, type StoredPassword, type User, type CountedKind, COUNTED_KINDS, type JoinRequest } from './records.ts';
+import {
+  byGroup,
+  COUNTED_KINDS,
+  type CountedKind,
+  Daemon,
+  type Device,
+  type Exclusion,
+  type Group,
+  type Invitation,
+  type JoinRequest,
+  type Member,
+  NO_REQUESTS,
+  noCounts,
+  type Redemption,
+  requestList,
+  type Session,
+  type StoredPassword,
+  type User,
+} from './records.ts';
 import { Revisions } from './revisions.ts';
 import { SecondFactors } from './second-factors.ts';
 import { SharerSets } from './sharers.ts';
 import { Spans } from './spans.ts';
 import type { StoreAccount, StoreChoice } from './store-records.ts';
 import { Tallies } from './tallies.ts';
-import { byFolder, type Folder, type FolderKey, type Lock, type DailyCheckpoint, byLockExpiry } from './tree-records.ts';
-import { SortedList } from '../base/sorted-list.ts';
-import { RecordStorage } from '../storage/record-storage.ts';
+import {
+  byFolder,
+  byLockExpiry,
+  type DailyCheckpoint,
+  type Folder,
+  type FolderKey,
+  type Lock,
+} from './tree-records.ts';
 
 /** What the stored head has besides the tables' sums. */
 export type Head = Pick<State, 'index' | 'now' | 'elapsed' | 'version' | 'limits' | 'convertedAt'> & {
@@ -153,7 +178,9 @@ export class State extends Callers {
     return this.storage.writeCount + this.records.unsavedCount;
   }
 
-  /** Writes all that is pending, between two commands. Once the caller commits, the database holds the state at `index`. */
+  /**
+   * Writes all that is pending, between two commands. Once the caller commits, the database holds the state at `index`.
+   */
   save(): void {
     const { index, now, elapsed, version, limits, convertedAt } = this;
     this.records.save();

@@ -1,5 +1,6 @@
-// What each directory contains, at any depth, counted by kind, owner and set of sharers. A directory has a few such rows whatever its size.
-// They give its totals and its least number of copies, and let a move check the rights to all of its files without reading them.
+// What each directory contains, at any depth, counted by kind, owner and set of sharers. A directory has a few such
+// rows whatever its size. They give its totals and its least number of copies, and let a move check the rights to all
+// of its files without reading them.
 
 import type { Stored, Table } from '../storage/table.ts';
 import type { Directory } from './directories.ts';

@@ -1,6 +1,6 @@
 // The migration at the entry that enables rules 2: it converts the state that release 0.1.0's log produced.
 
-import { GROUPS_PER_USER_RULES_1, GROUPS_PER_USER_DEFAULT } from '../base/limits.ts';
+import { GROUPS_PER_USER_DEFAULT, GROUPS_PER_USER_RULES_1 } from '../base/limits.ts';
 import type { State } from '../model/state.ts';
 import { rememberDevice } from '../rules/accounts/accounts.ts';
 

@@ -10,7 +10,7 @@ import {
 import { withPast } from '../base/past-contents.ts';
 import { Policy } from '../model/policy.ts';
 import type { State } from '../model/state.ts';
-import { makeParents, newIdentity, ensureTree } from '../tree/tree.ts';
+import { ensureTree, makeParents, newIdentity } from '../tree/tree.ts';
 import { allFilesOf } from './leaving.ts';
 
 /** What release 0.3.0 gives a new cluster: files and metadata of one user, and entries in all. */

@@ -1,14 +1,14 @@
 // The upgrade to log rules 8, which record who has used an invitation, and what a retired computer had. Earlier rules
 // recorded neither, so both are inferred here. In doubt, a later removal revokes or names too much.
 
-import { isOver } from '../access/open-invitations.ts';
+import { isInvitationExhausted } from '../access/open-invitations.ts';
 import { type Group, type Invitation, Redemption, type User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { fileTallies } from '../queries/totals.ts';
 
 export function beginRules8(state: State): void {
   for (const invitation of state.invitations.values()) {
-    if (isOver(invitation, state.elapsed)) continue;
+    if (isInvitationExhausted(invitation, state.elapsed)) continue;
     for (const { id } of new Set(possibleUsersOf(state, invitation)))
       state.addRedemption(new Redemption(invitation, id));
   }
@@ -24,7 +24,9 @@ function possibleUsersOf(state: State, { id, maker, groups }: Invitation): User[
   return members.filter(({ joined, added }) => joined > made.log_index && added === null).map(({ user }) => user);
 }
 
-/** Attributes each file without a holder to the suspension that lists it, or else to everybody with a retired computer. */
+/**
+ * Attributes each file without a holder to the suspension that lists it, or else to everybody with a retired computer.
+ */
 function inferRetiredHolders(state: State, group: Group): void {
   const userIds = new Set([...group.retirements!.keys()].map((key) => key.split('/')[0]!));
   const candidates = [...userIds].flatMap((id) => group.members.get(id)?.user ?? []);

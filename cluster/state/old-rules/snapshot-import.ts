@@ -1,12 +1,13 @@
 /**
- * Converts a snapshot of releases 0.1.0 to 0.3.0 into a state. A snapshot is a stream of chunks, each one CBOR document:
+ * Converts a snapshot of releases 0.1.0 to 0.3.0 into a state. A snapshot is a stream of chunks, each one CBOR
+ * document:
  *
  *   ['head', format, index, now, version, groups per user, files per user, hash a, hash b, rows in all, elapsed]
  *   ['rows', [row, …]]   …        what a row names comes before it
  *   ['end', SHA-256 over the SHA-256 so far and each chunk before this one]
  *
- * A file has up to three rows there: its entry, its version and its sharers. Chunks come from another tracker or from disk, so each row is
- * checked for its form and against what it names.
+ * A file has up to three rows there: its entry, its version and its sharers. Chunks come from another tracker or from
+ * disk, so each row is checked for its form and against what it names.
  */
 import * as v from 'valibot';
 import { isMtError } from '../../../codec/errors.ts';
@@ -24,7 +25,15 @@ import { compareDaemons, type Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { Lock } from '../model/tree-records.ts';
 import { addLock } from '../rules/files/locks.ts';
-import { damageError, RecordResolver, requireRecord, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
+import {
+  damageError,
+  type Loader,
+  loader,
+  loadRow,
+  RECORD_LOADERS,
+  RecordResolver,
+  requireRecord,
+} from '../stored-records.ts';
 import { addSpan } from '../tree/timeline.ts';
 
 const FORMAT_MAX = 2;
@@ -325,7 +334,9 @@ export class SnapshotImport {
     const { entries } = this.#state;
     const group = this.#found.group(groupId);
     if (retired === 0) return requireRecord(entries.file(group, name));
-    return requireRecord(entries.versions(entries.place(group, pathOfFileName(name))).find((file) => file.retired === retired));
+    return requireRecord(
+      entries.versions(entries.place(group, pathOfFileName(name))).find((file) => file.retired === retired),
+    );
   }
 
   #placeOf(group: Group, path: string): Place {

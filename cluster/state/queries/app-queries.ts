@@ -33,7 +33,12 @@ export interface ResolvedAppPassword {
  * @param secretHash in hex.
  * @throws MtError BAD_CREDENTIALS, whether it is wrong, expired or revoked.
  */
-export function requireAppPassword(state: State, secretHash: string, elapsedMs: number, nowMs = 0): ResolvedAppPassword {
+export function requireAppPassword(
+  state: State,
+  secretHash: string,
+  elapsedMs: number,
+  nowMs = 0,
+): ResolvedAppPassword {
   const app = state.appPasswords.get(secretHash);
   const isOver = app !== undefined && app.terms.endsAt > 0 && app.terms.endsAt <= elapsedMs;
   const open = app && !isOver && !isPastDate(app.terms, nowMs) && resolveAppPassword(state, app);

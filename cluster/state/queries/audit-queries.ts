@@ -1,4 +1,5 @@
-// An operator's listing of the audit trail. A page reads a bounded number of rows, so it may be short although more follow.
+// An operator's listing of the audit trail. A page reads a bounded number of rows, so it may be short although more
+// follow.
 import type { AuditRow } from '../../../codec/tracker/audit-rpc.ts';
 import { requireOperator, seesPaths } from '../access/operator.ts';
 import type { Actor } from '../log/types.ts';

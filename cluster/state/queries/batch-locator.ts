@@ -5,8 +5,8 @@ import type { File } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { fileInfo, resolveVersion, type LocatedFile, locatedFor } from './locating.ts';
-import { type ServablePiecesOf, allPiecesServable } from './queries.ts';
+import { fileInfo, type LocatedFile, locatedFor, resolveVersion } from './locating.ts';
+import { allPiecesServable, type ServablePiecesOf } from './queries.ts';
 
 /** The most cached versions: about 5 MiB. */
 const REMEMBERED_MAX = 5_000;

@@ -6,8 +6,8 @@ import {
   nameMatcherOf,
   PageSelector,
   type Sortable,
-  sortKeyOf,
   searchTermsOf,
+  sortKeyOf,
 } from '../../../codec/entry-order.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import { compareText } from '../base/sorted-list.ts';
@@ -18,7 +18,7 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from '../storage/database.ts';
 import { directoryAt } from '../tree/tree.ts';
-import { copiesOf, type GroupParams, type ServablePiecesOf, allPiecesServable, seedersOnline } from './queries.ts';
+import { allPiecesServable, copiesOf, type GroupParams, type ServablePiecesOf, seedersOnline } from './queries.ts';
 import { totalsOf } from './totals.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
@@ -89,10 +89,18 @@ export function browse(
   }
   const { items, hasMore } = selector.page();
   const entries = items.flatMap((place) => state.entries.live(place) ?? []);
-  return { entries: entries.map((entry) => describe(state, entry, servablePiecesOf)), has_more: hasMore, total, resume };
+  return {
+    entries: entries.map((entry) => describe(state, entry, servablePiecesOf)),
+    has_more: hasMore,
+    total,
+    resume,
+  };
 }
 
-/** Selects each column as one JSON text, which costs half as much as an array for each row. @param rows a subquery with these columns. */
+/**
+ * Selects each column as one JSON text, which costs half as much as an array for each row.
+ * @param rows a subquery with these columns.
+ */
 function selectColumns(
   state: State,
   columns: readonly string[],

@@ -3,10 +3,20 @@
 import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { StoreCopies } from '../../../codec/tracker/store-api.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
-import { isRetiredFrom, noSuchComputer, requireComputer, requirePeopleRules, requireSession, isGroupManager, requireManagedMember } from '../access/guards.ts';
+import {
+  isGroupManager,
+  isRetiredFrom,
+  noSuchComputer,
+  requireComputer,
+  requireManagedMember,
+  requirePeopleRules,
+  requireSession,
+} from '../access/guards.ts';
+import { isSecondFactorRequired } from '../access/second-factor.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor } from '../log/types.ts';
 import { isPastDate } from '../model/clock.ts';
+import { nameAfter } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
 import { filesWith, type State } from '../model/state.ts';
@@ -15,9 +25,7 @@ import { contentsBeingReleased } from '../tree/holding-jobs.ts';
 import { appRowOf } from './app-queries.ts';
 import { type DamagedIn, type Holders, type SoleCopies, soleCopiesByGroup, soleCopiesIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
-import { type PageParams, requireGroupAsMember, nextPageKey, allPiecesServable } from './queries.ts';
-import { isSecondFactorRequired } from '../access/second-factor.ts';
-import { nameAfter } from '../model/entries.ts';
+import { allPiecesServable, nextPageKey, type PageParams, requireGroupAsMember } from './queries.ts';
 
 /** Rows per page if they contain paths. The page fits in a frame even with the longest paths. */
 const ROWS_WITH_PATHS_MAX = 100;
@@ -136,7 +144,8 @@ export function listOnlyCopies(
   const { daemon: caller } = requireSession(state, actor);
   const group = group_id === null ? null : requireGroupAsMember(state, actor, group_id);
   if (group === null && user_id !== caller.user.id) throw noSuchComputer(null);
-  const user = group && user_id !== caller.user.id ? requireManagedMember(group, caller.user, user_id).user : caller.user;
+  const user =
+    group && user_id !== caller.user.id ? requireManagedMember(group, caller.user, user_id).user : caller.user;
   const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
   const page = new FilePage<File>(actor, limit);
   const isApp = state.appPasswords.withKey(user.id, fingerprint).length > 0;
@@ -205,7 +214,13 @@ export function lastCopiesOf(
   const own = [user, ...(isLast && group.storeMember ? [group.storeMember.user] : [])]
     .flatMap(({ daemons }) => daemons.items())
     .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
-  return soleCopiesOn(state, group, { own, leaver: fingerprint === null ? user : undefined }, servablePiecesOf, damagedIn);
+  return soleCopiesOn(
+    state,
+    group,
+    { own, leaver: fingerprint === null ? user : undefined },
+    servablePiecesOf,
+    damagedIn,
+  );
 }
 
 /**

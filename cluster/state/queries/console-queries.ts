@@ -18,8 +18,8 @@ import { groupsOf, isOnServer } from './offboarding.ts';
 import type { PageParams } from './queries.ts';
 import type { IsServer } from './receivers.ts';
 import { storeProblemField } from './store-problem.ts';
-import { fileTallies, sumTallies } from './totals.ts';
 import { storeStatusOf } from './store-queries.ts';
+import { fileTallies, sumTallies } from './totals.ts';
 
 /**
  * Rows per page, which fits in a frame even with the longest names and paths. Each of a person's groups counts as 1/50

@@ -1,27 +1,38 @@
-// Queries about copies (codec/tracker/file-reads.ts): the contents that keepers list, and the files that exist on one daemon
-// only.
+// Queries about copies (codec/tracker/file-reads.ts): the contents that keepers list, and the files that exist on one
+// daemon only.
 
 import { pathOfFileName } from '../../../codec/group-path.ts';
+import { ONLY_HERE_LISTED_MAX } from '../../../codec/limits.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
 import { compareText } from '../base/sorted-list.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
-import { type File, type Entry, hasValidPath } from '../model/entry.ts';
+import { nameAfter } from '../model/entries.ts';
+import { type Entry, type File, hasValidPath } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { mapped, paged, mergeByKey } from '../storage/sequences.ts';
+import { mapped, mergeByKey, paged } from '../storage/sequences.ts';
 import { isReleasing } from '../tree/holding-jobs.ts';
-import { type Walk, flatBranches, walk } from '../tree/walk.ts';
+import { versionsWithContent } from '../tree/versions.ts';
+import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { type FileParams, type GroupParams, holdersOf, type PageParams, treeSizeRow, remainingPiecesOf, type ServablePiecesOf, managedGroupsOf, requireGroupAsMember, allPiecesServable } from './queries.ts';
+import {
+  allPiecesServable,
+  type FileParams,
+  type GroupParams,
+  holdersOf,
+  managedGroupsOf,
+  type PageParams,
+  remainingPiecesOf,
+  requireGroupAsMember,
+  type ServablePiecesOf,
+  treeSizeRow,
+} from './queries.ts';
 import { onePerComputer } from './store-queries.ts';
 import { copiesIn, fileTallies } from './totals.ts';
-import { ONLY_HERE_LISTED_MAX } from '../../../codec/limits.ts';
-import { nameAfter } from '../model/entries.ts';
-import { versionsWithContent } from '../tree/versions.ts';
 
 /** A cursor position before every log index. */
 const BEFORE_ALL = -1;
@@ -265,7 +276,8 @@ export function soleCopiesIn(
         counted === 0 ? [] : walk(source, top, '', from),
         exceptions.filter(({ name }) => name >= from),
       ];
-      for (const [file, exception] of mergeByKey(sequences, ({ name }) => name)) if (exception === undefined) yield file!;
+      for (const [file, exception] of mergeByKey(sequences, ({ name }) => name))
+        if (exception === undefined) yield file!;
     },
   };
 }

@@ -1,10 +1,10 @@
 /**
- * The change feed (`changes` in codec/tracker/tree-rpc.ts). Every row gives the present state of a path, so a row too many does no harm, and the
- * feed only has to name each path that has changed at some point after its last change.
+ * The change feed (`changes` in codec/tracker/tree-rpc.ts). Every row gives the present state of a path, so a row too
+ * many does no harm, and the feed only has to name each path that has changed at some point after its last change.
  *
- * The move of a directory is stored as one row. Unless the reader can take it whole, it is expanded here, after the other rows of its
- * revision: a removal for each path that the directory had just before, then a row for each entry that it has now. Rows of an earlier
- * revision in that directory are left to the expansion.
+ * The move of a directory is stored as one row. Unless the reader can take it whole, it is expanded here, after the
+ * other rows of its revision: a removal for each path that the directory had just before, then a row for each entry
+ * that it has now. Rows of an earlier revision in that directory are left to the expansion.
  */
 
 import * as v from 'valibot';
@@ -13,8 +13,8 @@ import { countSchema } from '../../../codec/ids.ts';
 import type { Change, DirectoryMove } from '../../../codec/tracker/tree-rpc.ts';
 import { lockOf } from '../access/access.ts';
 import { fromHex } from '../base/bytes.ts';
-import { compareText } from '../base/sorted-list.ts';
 import { lostPrefixesOf } from '../base/past-contents.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Directory, Move } from '../model/directories.ts';
 import type { Entry } from '../model/entry.ts';
 import type { Group } from '../model/records.ts';
@@ -28,7 +28,10 @@ const PAGE_BYTES_MAX = 272 * 1024;
 const CHANGE_BYTES_MAX = 256;
 /** The bytes charged to a page for a skipped row, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
-/** Follows the revision in a cursor. A tracker of release 0.3.0 reads the rest as a path, and so repeats that revision from its start. */
+/**
+ * Follows the revision in a cursor. A tracker of release 0.3.0 reads the rest as a path, and so repeats that revision
+ * from its start.
+ */
 const CURSOR_SEPARATOR = '/\x01';
 
 export interface FeedRequest {
@@ -46,7 +49,10 @@ interface Page {
 const positionSchema = v.strictObject({
   /** Moves up to this revision need no expansion: the reader has them, or began after them. */
   floor: countSchema,
-  /** The last row that was read: its directory and name. During an expansion, `dirs` leads to it from the directory that moved. */
+  /**
+   * The last row that was read: its directory and name. During an expansion, `dirs` leads to it from the directory that
+   * moved.
+   */
   dirs: v.pipe(v.array(countSchema), v.minLength(1)),
   name: v.string(),
   phase: v.picklist(['rows', 'old paths', 'new paths']),
@@ -65,7 +71,8 @@ export function feedPage(state: State, group: Group, request: FeedRequest, rowsM
 }
 
 function onlyMoveAfter(state: State, { number, counts }: Group, since: number): DirectoryMove | undefined {
-  const moves = counts.moves === 0 ? [] : state.directories.moves.select('age', FEED_MOVES_SQL, number, since, 0, since, 2);
+  const moves =
+    counts.moves === 0 ? [] : state.directories.moves.select('age', FEED_MOVES_SQL, number, since, 0, since, 2);
   if (moves.length !== 1) return undefined;
   const { dir, revision } = moves[0]!;
   const moved = state.directories.get(dir);

@@ -1,5 +1,5 @@
-// Pages of listings whose rows name files. A page ends early when long names fill its frame, and leaves out what its reader cannot
-// represent.
+// Pages of listings whose rows name files. A page ends early when long names fill its frame, and leaves out what its
+// reader cannot represent.
 import { rowsOfName } from '../../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Reader } from '../log/types.ts';

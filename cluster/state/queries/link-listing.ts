@@ -1,5 +1,5 @@
-// What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the uploads that
-// wait at a gateway.
+// What members read about a group's links (codec/tracker/gateway-rpc.ts): their list, the files that one shows, and the
+// uploads that wait at a gateway.
 
 import type { LinkedFile, LinkRow } from '../../../codec/tracker/link-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
@@ -15,7 +15,7 @@ import { narrowScope, type PathRecords, pathsOf, recordsAt, spanAt, stateAt, who
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { soleCopiesIn } from './copy-queries.ts';
 import { requireLinkIn } from './link-queries.ts';
-import { type GroupParams, requireGroupAsMember, allPiecesServable } from './queries.ts';
+import { allPiecesServable, type GroupParams, requireGroupAsMember } from './queries.ts';
 import { type IsServer, isKeeper, makeStaysOn } from './receivers.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, sourceOf } from './timeline-queries.ts';
 import { fileTallies } from './totals.ts';
@@ -41,7 +41,9 @@ export function listLinks(
   for (const link of all) {
     if (links.length === PAGE_LINKS_MAX || readCount >= PATHS_READ_MAX) break;
     const checked =
-      params.check && link.terms.mode === 'fixed' ? checkFiles(state, link, makeAvailabilityOf(servablePiecesOf)) : null;
+      params.check && link.terms.mode === 'fixed'
+        ? checkFiles(state, link, makeAvailabilityOf(servablePiecesOf))
+        : null;
     const total = state.audit.totalOf(link.terms.id);
     const use = state.version >= RULES_SINCE.audit && { downloads: total?.count ?? 0, last_used_at: total?.at ?? null };
     links.push({ ...rowOf(link), ...use, ...checked?.fields, ...(link.suspension && { state: 'suspended' }) });

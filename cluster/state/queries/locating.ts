@@ -13,8 +13,8 @@ import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { versionsWithContent, findContent, mayFetchVersion, versionsOf } from '../tree/versions.ts';
-import { type FileParams, type ServablePiecesOf, allPiecesServable, peerInfo } from './queries.ts';
+import { findContent, mayFetchVersion, versionsOf, versionsWithContent } from '../tree/versions.ts';
+import { allPiecesServable, type FileParams, peerInfo, type ServablePiecesOf } from './queries.ts';
 
 /** As `ofVersion` in codec/tracker/tracker-events.ts. */
 export interface ContentParams extends FileParams {
@@ -79,7 +79,9 @@ export function resolveVersion(
   const group = requireGroup(state, group_id);
   requireMember(group, daemon);
   if (manifest_hash !== undefined) {
-    const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter((file) => mayFetchVersion(state, file, daemon));
+    const all = versionsWithContent(state, group, file_name, toHex(manifest_hash)).filter((file) =>
+      mayFetchVersion(state, file, daemon),
+    );
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
   const { earlier, removed } = versionsOf(state, group, file_name);

@@ -3,10 +3,10 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import type { OnlyCopy } from '../../../codec/tracker/computer-rpc.ts';
-import type { LeavingPlan, RemovalPlan, SuspensionPlan, RetirementPlan } from '../../../codec/tracker/operator-rpc.ts';
+import type { LeavingPlan, RemovalPlan, RetirementPlan, SuspensionPlan } from '../../../codec/tracker/operator-rpc.ts';
 import type { InvitationEffects } from '../../../codec/tracker/people-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
-import { noSuchComputer, requireMemberNamed, isGroupManager } from '../access/guards.ts';
+import { isGroupManager, noSuchComputer, requireMemberNamed } from '../access/guards.ts';
 import { nextOwnerOf } from '../access/next-owner.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { isSuspended } from '../access/operator.ts';
@@ -19,9 +19,9 @@ import type { RecordedCopies } from '../model/operators.ts';
 import type { Daemon, Group, Invitation, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { lastCopiesOf, onlyCopyOf, soleCopiesOn } from './computer-queries.ts';
+import type { SoleCopies } from './copy-queries.ts';
 import type { IsServer } from './receivers.ts';
 import { fileTallies } from './totals.ts';
-import type { SoleCopies } from './copy-queries.ts';
 
 /** Files named per response, which fits in a frame even with the longest paths. */
 const LISTED_MAX = 100;
@@ -180,7 +180,9 @@ export function planRemoval(state: State, user: User, successor: User | null, vi
   };
 }
 
-/** Sorts invitations into those that shutting the user out revokes, and those that stay open. The user's own end anyway. */
+/**
+ * Sorts invitations into those that shutting the user out revokes, and those that stay open. The user's own end anyway.
+ */
 export function invitationEffects(
   state: State,
   user: User,
@@ -189,7 +191,7 @@ export function invitationEffects(
 ): InvitationEffects {
   const isForOwnGroup = ({ groups }: Invitation): boolean => groups.some((group) => user.groups.has(group));
   const usable = all
-    .filter((one) => one.maker !== user && !isOver(one, state.elapsed, nowMs))
+    .filter((one) => one.maker !== user && !isInvitationExhausted(one, state.elapsed, nowMs))
     .sort((a, b) => Number(isForOwnGroup(b)) - Number(isForOwnGroup(a)) || compareText(a.id, b.id));
   const revoked = usable.filter(({ redemptions }) => redemptions.has(user.id));
   const open = usable.filter(({ redemptions }) => !redemptions.has(user.id));
@@ -207,7 +209,9 @@ export function otherManagedGroups(
   { manager, user, group }: { readonly manager: User; readonly user: User; readonly group: Group },
 ): { still_in?: string[] } {
   if (state.version < RULES_SINCE.operators) return {};
-  const still_in = groupsOf(user).flatMap((other) => (other !== group && isGroupManager(other, manager) ? other.id : []));
+  const still_in = groupsOf(user).flatMap((other) =>
+    other !== group && isGroupManager(other, manager) ? other.id : [],
+  );
   return still_in.length > 0 ? { still_in } : {};
 }
 

@@ -1,7 +1,7 @@
 // `list_past`: lists a group's directory moves, then the earlier contents of its paths. With these, a daemon can
 // compute the results of `check_past` without revealing its own file names.
 import type { PastPage, PastPosition } from '../../../codec/tracker/tree-rpc.ts';
-import { lostPrefixesOf, pastPrefixesOf, NO_CONTENT } from '../base/past-contents.ts';
+import { lostPrefixesOf, NO_CONTENT, pastPrefixesOf } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';

@@ -15,7 +15,7 @@ import { findCaseCollision } from '../tree/similar-names.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { type AvailabilityOf, makeAvailabilityOf } from './availability.ts';
 import { type ContentParams, resolveVersion } from './locating.ts';
-import { type GroupParams, type ServablePiecesOf, allPiecesServable } from './queries.ts';
+import { allPiecesServable, type GroupParams, type ServablePiecesOf } from './queries.ts';
 import { countComputers } from './store-queries.ts';
 import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnownRevision, sourceOf } from './timeline-queries.ts';
 import { totalsOf } from './totals.ts';
@@ -107,7 +107,11 @@ export function directoryIn(
 
 export function listHolders(state: State, actor: Actor, params: ContentParams) {
   const isOnline = new Map<string, boolean>();
-  for (const { complete, daemon } of resolveVersion(state, requireSession(state, actor).daemon, params).sharers.values()) {
+  for (const { complete, daemon } of resolveVersion(
+    state,
+    requireSession(state, actor).daemon,
+    params,
+  ).sharers.values()) {
     const { id } = daemon.user;
     if (complete) isOnline.set(id, isOnline.get(id) === true || daemon.session?.online === true);
     if (isOnline.size === HOLDERS_REPORTED_MAX) break;

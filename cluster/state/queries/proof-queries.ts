@@ -11,7 +11,7 @@ import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
-import { type GroupParams, requireGroupAsMember, peerInfo } from './queries.ts';
+import { type GroupParams, peerInfo, requireGroupAsMember } from './queries.ts';
 
 interface Confirmer {
   readonly peer: PeerInfo;

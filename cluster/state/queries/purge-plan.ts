@@ -1,4 +1,5 @@
-// What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its preview both begin here.
+// What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its
+// preview both begin here.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -8,7 +9,7 @@ import { RULES_SINCE } from '../../../codec/versions.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
-import { hasLost, pastPrefixesOf, NO_CONTENT, pastPrefixOf } from '../base/past-contents.ts';
+import { hasLost, NO_CONTENT, pastPrefixesOf, pastPrefixOf } from '../base/past-contents.ts';
 import { fileRefusal } from '../base/quoting.ts';
 import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
@@ -156,7 +157,9 @@ function describe(state: State, place: Place, root: string): PurgedPlace {
     ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOf(state, span) })),
   ];
   const knownPrefixes = new Set(known.flatMap((one) => (one.path === path ? pastPrefixOf(one.hash) : [])));
-  const prefixes = pastPrefixesOf(state.entries.current(place)?.past ?? '').filter((hashPrefix) => !knownPrefixes.has(hashPrefix));
+  const prefixes = pastPrefixesOf(state.entries.current(place)?.past ?? '').filter(
+    (hashPrefix) => !knownPrefixes.has(hashPrefix),
+  );
   const all = [...known, ...prefixes.map((hash) => ({ hash, path }))];
   if (state.version >= RULES_SINCE.purgeAnyContent)
     all.push(...all.flatMap((one) => (one.hash === NO_CONTENT ? [] : { hash: ANY_CONTENT, path: one.path })));

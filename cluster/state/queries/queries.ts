@@ -4,10 +4,19 @@
 import type { listedFile } from '../../../codec/tracker/file-reads.ts';
 import { type Addition, GROUP_ROWS_MAX, INVITATION_ROWS_MAX } from '../../../codec/tracker/people-api.ts';
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
-import type { StoreProblem, GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
+import type { GroupStoreStatus, StoreProblem } from '../../../codec/tracker/store-api.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Columns, Row } from '../../../codec/wire/columns.ts';
-import { isRetiredFrom, requireFile, requireGroup, requireManager, requireMember, requireNotRetired, requireSession, isGroupManager } from '../access/guards.ts';
+import {
+  isGroupManager,
+  isRetiredFrom,
+  requireFile,
+  requireGroup,
+  requireManager,
+  requireMember,
+  requireNotRetired,
+  requireSession,
+} from '../access/guards.ts';
 import { invitationRowOf, invitationsInto, isInvitationExhausted } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor, Reader } from '../log/types.ts';
@@ -16,10 +25,10 @@ import type { Entry, File } from '../model/entry.ts';
 import { addressOf, type Daemon, type Group, keyOfDaemon, type Member, type User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { type Walk, flatBranches, walk } from '../tree/walk.ts';
+import { flatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';
 import { storeProblemField } from './store-problem.ts';
-import { onePerComputer, storedField, countComputers } from './store-queries.ts';
+import { countComputers, onePerComputer, storedField } from './store-queries.ts';
 
 /** Selects a page: at most `limit` rows after the key `after`, or from the start if that is null. */
 export interface PageParams {
@@ -274,7 +283,11 @@ export function peerInfo(file: File, share: Sharer, servablePiecesOf = allPieces
  * Returns how many pieces of a damaged complete share remain. Returns null for an intact share or a download in
  * progress.
  */
-export function remainingPiecesOf(file: File, { complete, daemon }: Sharer, servablePiecesOf: ServablePiecesOf): number | null {
+export function remainingPiecesOf(
+  file: File,
+  { complete, daemon }: Sharer,
+  servablePiecesOf: ServablePiecesOf,
+): number | null {
   return complete && daemon.session ? servablePiecesOf(daemon.session.id, file.group.id, file.name) : null;
 }
 
@@ -311,7 +324,8 @@ function standingOf(group: Group, user: User): GroupStanding {
 export function seedersOnline(file: File, servablePiecesOf: ServablePiecesOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {
-    if (share.complete && share.daemon.session?.online && remainingPiecesOf(file, share, servablePiecesOf) === null) count++;
+    if (share.complete && share.daemon.session?.online && remainingPiecesOf(file, share, servablePiecesOf) === null)
+      count++;
   }
   return count;
 }

@@ -3,19 +3,19 @@
 import type { StoreProblem } from '../../../codec/tracker/store-api.ts';
 import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { receives } from '../tree/folders.ts';
-import { storedOf } from './store-queries.ts';
+import { isReceivingMode } from '../tree/folders.ts';
+import { storeStatusOf } from './store-queries.ts';
 
 /** Returns the field `store_problem` of a listing, if the group is stored and has one. */
 export function storeProblemField(state: State, group: Group): { store_problem?: StoreProblem } {
-  const problem = storedOf(state, group) === 'on' && storeProblemOf(state, group);
+  const problem = storeStatusOf(state, group) === 'on' && storeProblemOf(state, group);
   return problem ? { store_problem: problem } : {};
 }
 
 function storeProblemOf(state: State, group: Group): StoreProblem | null {
   const store = group.storeMember!.user.daemons.items().find(({ session }) => session?.online);
   if (store === undefined) return 'offline';
-  const folders = store.folders.filter(({ mode }) => receives(mode));
+  const folders = store.folders.filter(({ mode }) => isReceivingMode(mode));
   const [folder] = folders.filter((one) => one.group === group).sort((a, b) => b.seenAt - a.seenAt);
   // A group that is created while the disk is missing gets no folder, so the other groups' folders are the evidence.
   const evidence = folder ? [folder] : folders;

@@ -11,7 +11,10 @@ import type { StoreAccount } from '../model/store-records.ts';
  * Returns whether the store keeps a group; undefined for a non-team group and under earlier rules. The store's
  * membership counts only while it has a session.
  */
-export function storeStatusOf({ version }: State, { tree, storeMember, storeChoice }: Group): GroupStoreStatus | undefined {
+export function storeStatusOf(
+  { version }: State,
+  { tree, storeMember, storeChoice }: Group,
+): GroupStoreStatus | undefined {
   if (version < RULES_SINCE.store || !tree?.team) return undefined;
   if (storeChoice?.isDeclined) return 'off';
   return storeMember !== null && storeMember.user.sessionCount > 0 ? 'on' : 'waiting';

@@ -1,5 +1,5 @@
-// The totals of a directory at any depth, from its tallies. They count the copies that the log knows of, also one that a heartbeat reports
-// as damaged.
+// The totals of a directory at any depth, from its tallies. They count the copies that the log knows of, also one that
+// a heartbeat reports as damaged.
 
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
@@ -10,7 +10,7 @@ import type { Actor } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { talliedSize, type Tally } from '../model/tallies.ts';
+import { type Tally, talliedSize } from '../model/tallies.ts';
 import type { GroupParams } from './queries.ts';
 import { countComputers } from './store-queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';

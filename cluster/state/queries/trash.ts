@@ -1,4 +1,5 @@
-// Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's moves.
+// Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's
+// moves.
 
 import { fileNameOfPath, leafName, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
@@ -13,12 +14,19 @@ import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { mergeByKey, mapped, paged } from '../storage/sequences.ts';
+import { mapped, mergeByKey, paged } from '../storage/sequences.ts';
 import { narrowScope, since, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
 import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { copiesOf, fileColumns, type GroupParams, requireGroupAsMember, allPiecesServable, type PageParams } from './queries.ts';
+import {
+  allPiecesServable,
+  copiesOf,
+  fileColumns,
+  type GroupParams,
+  type PageParams,
+  requireGroupAsMember,
+} from './queries.ts';
 import { requireSyncedGroup } from './tree-queries.ts';
 
 /** The rows and directories that one call examines, at about 20 ms. */
@@ -27,7 +35,10 @@ const PAGE_BYTES_MAX = 384 * 1024;
 /** The most bytes of a deleted entry's row, without its paths. */
 const DELETED_BYTES_MAX = 160;
 
-/** Up to this many tombstones and versions, their directories are looked up, at about 1 µs a row. With more, every directory is read. */
+/**
+ * Up to this many tombstones and versions, their directories are looked up, at about 1 µs a row. With more, every
+ * directory is read.
+ */
 const INDEXED_ROWS_MAX = 30_000;
 
 /** The most later paths of a moved directory that are searched. Each costs up to a page of work. */
@@ -172,7 +183,13 @@ function deletedPage(
   const tops = new Map<string, string | null>();
   let examined = 0;
   let bytes = 0;
-  for (const { name, rows } of deletedRowsUnder(state, group, within, from ?? '', directoriesWithDeleted(state, group))) {
+  for (const { name, rows } of deletedRowsUnder(
+    state,
+    group,
+    within,
+    from ?? '',
+    directoriesWithDeleted(state, group),
+  )) {
     if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
     if (rows.length === 0 || !hasValidPath(rows[0]!)) continue;
     const { path } = rows[0]!;

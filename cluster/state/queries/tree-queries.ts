@@ -19,7 +19,7 @@ import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
-import { type GroupParams, remainingPiecesOf, requireGroupAsMember, allPiecesServable } from './queries.ts';
+import { allPiecesServable, type GroupParams, remainingPiecesOf, requireGroupAsMember } from './queries.ts';
 
 /**
  * Returns a page of the change feed, without `epoch`, which the state does not know.
@@ -126,7 +126,9 @@ export function checkContents(
         .values()
         .some(
           (share) =>
-            share.complete && remainingPiecesOf(file, share, servablePiecesOf) !== 0 && !isFolderMissing(share.daemon, group),
+            share.complete &&
+            remainingPiecesOf(file, share, servablePiecesOf) !== 0 &&
+            !isFolderMissing(share.daemon, group),
         );
       if (standing.retiredAt === null && standing.isPresent) break;
     }
@@ -148,7 +150,8 @@ export function checkFolder(state: State, actor: Actor, { group_id, id }: GroupP
   const { daemon } = requireSession(state, actor);
   const folder = state.folders.get({ group, daemon, id });
   // A keeper whose record was evicted while it was logged out registers again with a commit.
-  if (folder === undefined || (isReceivingMode(folder.mode) && !state.keepers.get(group, daemon))) return { folder: null };
+  if (folder === undefined || (isReceivingMode(folder.mode) && !state.keepers.get(group, daemon)))
+    return { folder: null };
   const { token, mode, name, applied, state: own, versions } = folder;
   return { folder: { token, mode, name, applied, ...(own && { state: own }), ...(versions > 0 && { versions }) } };
 }

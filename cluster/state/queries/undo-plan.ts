@@ -1,5 +1,6 @@
-// Plans the undo of one change as a revert, and refuses if that would overwrite a later change. The revert names the revisions
-// that were read here, so the log refuses it if the entry changes in between. The log also checks rights and locks.
+// Plans the undo of one change as a revert, and refuses if that would overwrite a later change. The revert names the
+// revisions that were read here, so the log refuses it if the entry changes in between. The log also checks rights and
+// locks.
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
 import type { ChangeParams, UndoPlan } from '../../../codec/tracker/activity-rpc.ts';

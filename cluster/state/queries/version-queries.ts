@@ -11,12 +11,12 @@ import { historyStartOf } from '../tree/expiry.ts';
 import { displacedVersions, ownEarlierVersions, versionsOf } from '../tree/versions.ts';
 import { FilePage } from './file-pages.ts';
 import {
+  allPiecesServable,
   copiesOf,
   type FileParams,
   type GroupParams,
-  requireGroupAsMember,
-  allPiecesServable,
   type PageParams,
+  requireGroupAsMember,
   seedersOnline,
 } from './queries.ts';
 

@@ -1,8 +1,9 @@
-// What the state needs of SQLite. The caller owns the connection, its file and its transactions: the state only reads and writes rows, and
-// every query whose order matters has an ORDER BY, so no result depends on SQLite's plan or page layout.
+// What the state needs of SQLite. The caller owns the connection, its file and its transactions: the state only reads
+// and writes rows, and every query whose order matters has an ORDER BY, so no result depends on SQLite's plan or page
+// layout.
 //
-// SQLite compiles a statement again at every call if it has `column = ?` with an ORDER BY; `column = +?` avoids that. It does not return
-// the memory of a large sort, so large tables are read in their stored order.
+// SQLite compiles a statement again at every call if it has `column = ?` with an ORDER BY; `column = +?` avoids that.
+// It does not return the memory of a large sort, so large tables are read in their stored order.
 
 export type Parameter = string | number | Uint8Array | null;
 

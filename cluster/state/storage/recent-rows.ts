@@ -1,4 +1,5 @@
-// The rows of a table that were written last, by rowid. A new file's row is read back for each member's download and claim.
+// The rows of a table that were written last, by rowid. A new file's row is read back for each member's download and
+// claim.
 
 /** Rows in each of the two generations: enough for several commits, in about 2 MiB. */
 const ROWS_MAX = 4_096;

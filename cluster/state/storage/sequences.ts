@@ -1,4 +1,5 @@
-// Reads tables as lazy sequences. No statement stays open between two items, so the caller may run other queries meanwhile.
+// Reads tables as lazy sequences. No statement stays open between two items, so the caller may run other queries
+// meanwhile.
 import { compareText } from '../base/sorted-list.ts';
 
 const FIRST_PAGE_ROWS = 32;

@@ -1,5 +1,5 @@
-// The state's tables in one database, and its head: a single row with the log index and every table's sums. The head is written in the same
-// transaction as the rows, so a database always holds the state at one index.
+// The state's tables in one database, and its head: a single row with the log index and every table's sums. The head is
+// written in the same transaction as the rows, so a database always holds the state at one index.
 
 import { StatementCache } from '../../../codec/statement-cache.ts';
 import { UnknownCommandError } from '../log/commands.ts';

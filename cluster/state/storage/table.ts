@@ -1,5 +1,6 @@
-// A table whose rows are objects with a checksum each. SQLite does not notice a flipped byte, so every row is verified when it is read, and
-// the table keeps two sums of them: one for the scrub, and its part of the digest that trackers compare.
+// A table whose rows are objects with a checksum each. SQLite does not notice a flipped byte, so every row is verified
+// when it is read, and the table keeps two sums of them: one for the scrub, and its part of the digest that trackers
+// compare.
 import { StatementCache } from '../../../codec/statement-cache.ts';
 import { addChecksum, checksumOf } from './content-hash.ts';
 import { LIMIT, nameOfStored, type Parameter, StateDamageError, storedName } from './database.ts';

@@ -1,5 +1,5 @@
-// Feed cursors (log rules 4). A tracker that is started from a copy of its data directory keeps its epoch and repeats its log indexes, but
-// not the times at which it made them. So a revision together with its time identifies a log.
+// Feed cursors (log rules 4). A tracker that is started from a copy of its data directory keeps its epoch and repeats
+// its log indexes, but not the times at which it made them. So a revision together with its time identifies a log.
 
 import type { Cursor } from '../../../codec/tracker/tree-rpc.ts';
 import type { Group } from '../model/records.ts';

@@ -1,5 +1,6 @@
-// The directories that a folder may mean by a path. A folder follows the group's moves late and one at a time, and its archive follows none,
-// so its paths may combine names that were never in use together. Unlike path-history.ts, this resolves each name at any time.
+// The directories that a folder may mean by a path. A folder follows the group's moves late and one at a time, and its
+// archive follows none, so its paths may combine names that were never in use together. Unlike path-history.ts, this
+// resolves each name at any time.
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Group } from '../model/records.ts';

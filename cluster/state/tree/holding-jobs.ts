@@ -37,7 +37,13 @@ export const HOLDING_POSITION_FORMAT = storedFormat<HoldingPosition>({
  * Returns the versions with this content if the command's budget covers them all. Otherwise starts a job and returns
  * none.
  */
-export function versionsOrStartJob(state: State, group: Group, daemon: Daemon, hash: string, declaration: HoldingDeclaration): File[] {
+export function versionsOrStartJob(
+  state: State,
+  group: Group,
+  daemon: Daemon,
+  hash: string,
+  declaration: HoldingDeclaration,
+): File[] {
   if (state.version < RULES_SINCE.batchedReports) return [...filesWith(state, group, hash)];
   for (const kind of ['hold', 'release'] as const) {
     const earlier = state.jobs.byKey.get(keyOf(kind, group, hash, daemon));

@@ -1,5 +1,5 @@
-// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group, and is a sharer
-// of each of those.
+// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the
+// group, and is a sharer of each of those.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Transaction } from '../access/transaction.ts';
@@ -14,7 +14,13 @@ import { filesWith, samplesWith } from '../model/state.ts';
 import { countsForEviction, countsWithoutProof, receiversOf } from './confirmers.ts';
 import { hasFolder } from './folders.ts';
 import { isReleasing, versionsOrStartJob } from './holding-jobs.ts';
-import { forgetLost, enforceVersionLimit, ownEarlierVersions, eventFileFields, publishNextVersion } from './versions.ts';
+import {
+  enforceVersionLimit,
+  eventFileFields,
+  forgetLost,
+  ownEarlierVersions,
+  publishNextVersion,
+} from './versions.ts';
 
 /** Returns how many current versions the user's daemons may share in total. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.hasUser(user)): number {
@@ -103,7 +109,12 @@ export function releaseContent(tx: Transaction, group: Group, daemon: Daemon, ha
 export function removeHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
   const share = file.sharers.get(daemon);
   if (share === undefined) return false;
-  tx.emit({ type: 'share_stopped', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+  tx.emit({
+    type: 'share_stopped',
+    ...eventFileFields(file),
+    user_id: daemon.user.id,
+    fingerprint: daemon.fingerprint,
+  });
   tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) forgetLost(tx.state, file);
   return file.retired === 0 && share.complete && file.completeCount === 0;

@@ -1,5 +1,5 @@
-// A link pins nothing, so the history may lose a state that the link shows. No later read could notice that: the path seems not to have
-// existed. So each link records such a loss when it happens (log rules 5).
+// A link pins nothing, so the history may lose a state that the link shows. No later read could notice that: the path
+// seems not to have existed. So each link records such a loss when it happens (log rules 5).
 import { parentOf } from '../../../codec/group-path.ts';
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import type { Directory } from '../model/directories.ts';

@@ -1,4 +1,5 @@
-// The records of locks, which follow their entries through changes of the tree. The commands are in rules/files/locks.ts.
+// The records of locks, which follow their entries through changes of the tree. The commands are in
+// rules/files/locks.ts.
 
 import type { LockRow } from '../../../codec/tracker/lock-api.ts';
 import { compareText } from '../base/sorted-list.ts';

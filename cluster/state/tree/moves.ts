@@ -1,5 +1,5 @@
-// Applies a move that commit-plan.ts has accepted: entries keep their ids, and files their versions. Since rules 4, a directory moves with
-// everything in it by a change of its row (model/directories.ts).
+// Applies a move that commit-plan.ts has accepted: entries keep their ids, and files their versions. Since rules 4, a
+// directory moves with everything in it by a change of its row (model/directories.ts).
 
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
@@ -13,7 +13,7 @@ import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { hasFolder } from './folders.ts';
 import { clearPlace, descendantsOf, makeParents, stampRevision, talliesBelow, vacate } from './tree.ts';
-import { forgetLost, eventFileFields, versionsAt } from './versions.ts';
+import { eventFileFields, forgetLost, versionsAt } from './versions.ts';
 
 export function move(tx: Transaction, root: Entry, to: string, user: User): void {
   const { state } = tx;
@@ -46,7 +46,14 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
     const { version, content } = file;
     const manifest_hash = fromHex(content.manifestHash);
     tx.emit({ type: 'file_removed', ...old, reason: 'moved', manifest_hash, version });
-    tx.emit({ type: 'file_added', ...eventFileFields(file), user_id: user.id, size: content.size, manifest_hash, version });
+    tx.emit({
+      type: 'file_added',
+      ...eventFileFields(file),
+      user_id: user.id,
+      size: content.size,
+      manifest_hash,
+      version,
+    });
   }
   if (emitsFileEvents) return;
   const about = (name: string) => ({

@@ -1,4 +1,5 @@
-// A group's tree as the steps of a commit would leave it. Paths are read from the state when a step first names them, and changed only here.
+// A group's tree as the steps of a commit would leave it. Paths are read from the state when a step first names them,
+// and changed only here.
 import { entrySizeOf, metadataSizeOf } from '../base/limits.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Place } from '../model/entries.ts';

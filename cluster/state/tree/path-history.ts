@@ -1,6 +1,7 @@
 /**
- * What a path has held over time. The tables record that for places, which move with their directories. So a path's history is stitched
- * together from the directories that were at its parent's path, each for the revisions during which it was there:
+ * What a path has held over time. The tables record that for places, which move with their directories. So a path's
+ * history is stitched together from the directories that were at its parent's path, each for the revisions during which
+ * it was there:
  *
  *   mv p q at r7:      directory 12 is `p` during [0, 7) and `q` during [7, ∞)
  */
@@ -12,7 +13,7 @@ import type { Group } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { mergeByKey, mapped, paged } from '../storage/sequences.ts';
+import { mapped, mergeByKey, paged } from '../storage/sequences.ts';
 import { type Walk, walk } from './walk.ts';
 
 const FOREVER = Number.MAX_SAFE_INTEGER;
@@ -100,7 +101,12 @@ export function narrowScope(state: State, scope: Scope, path: string, window: Re
   return { path, stays };
 }
 
-function staysAt(state: State, parents: readonly DirectoryStay[], name: string, window: RevisionWindow): DirectoryStay[] {
+function staysAt(
+  state: State,
+  parents: readonly DirectoryStay[],
+  name: string,
+  window: RevisionWindow,
+): DirectoryStay[] {
   return directoriesOf(parents).flatMap((parent) => {
     const condition = "old_parent = ? AND old_name || '/' = ? AND revision > ? ORDER BY revision, dir";
     const { moves } = state.directories;
@@ -115,7 +121,12 @@ function staysAt(state: State, parents: readonly DirectoryStay[], name: string, 
 }
 
 /** Returns the periods that a directory spent in one of the parents, where it is now or was until a move. */
-function staysOf(state: State, parents: readonly DirectoryStay[], child: Directory | Move, window: RevisionWindow): DirectoryStay[] {
+function staysOf(
+  state: State,
+  parents: readonly DirectoryStay[],
+  child: Directory | Move,
+  window: RevisionWindow,
+): DirectoryStay[] {
   const { directories } = state;
   const own =
     'old_parent' in child
@@ -167,7 +178,12 @@ export function recordsOfEntry(state: State, entry: Entry, window: RevisionWindo
 }
 
 /** Returns the histories of the paths directly in a directory, sorted, starting at the name `from`. */
-export function childrenOf(state: State, { path, stays }: Scope, window: RevisionWindow, from: string): Iterable<PathRecords> {
+export function childrenOf(
+  state: State,
+  { path, stays }: Scope,
+  window: RevisionWindow,
+  from: string,
+): Iterable<PathRecords> {
   const prefix = path === '' ? '' : `${path}/`;
   const sequences = directoriesOf(stays).flatMap((dir): Iterable<Span | Entry>[] => {
     const hasStayed =

@@ -1,4 +1,5 @@
-// Whether a command that names one file may list it at its path in the tree. A commit's steps are checked in commit-plan.ts instead.
+// Whether a command that names one file may list it at its path in the tree. A commit's steps are checked in
+// commit-plan.ts instead.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';

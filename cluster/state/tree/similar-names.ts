@@ -6,7 +6,10 @@ import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { storedName } from '../storage/database.ts';
 
-/** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
+/**
+ * Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers
+ * agree.
+ */
 const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
 
 /** Returns the entry that collides, ignoring case, with a new file or the outermost directory that it would create. */

@@ -1,6 +1,8 @@
-// Keeps the earlier states of a tree's places. A span that a snapshot contains is pinned: it is never thinned or forgotten.
+// Keeps the earlier states of a tree's places. A span that a snapshot contains is pinned: it is never thinned or
+// forgotten.
 //
-// A span records what a place held between two revisions, so an earlier tree is a query, and a snapshot is only a pinned revision.
+// A span records what a place held between two revisions, so an earlier tree is a query, and a snapshot is only a
+// pinned revision.
 import { firstToThin } from '../../../codec/thinning.ts';
 import { hasOldRules, LATEST_VERSIONS_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
 import type { Place } from '../model/entries.ts';

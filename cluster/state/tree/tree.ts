@@ -1,13 +1,13 @@
-// Changes of a group's tree. They keep entry ids, revisions and the timeline in step, and check no rights: commit-plan.ts does that for
-// commits, and files.ts for the commands that name one file.
+// Changes of a group's tree. They keep entry ids, revisions and the timeline in step, and check no rights:
+// commit-plan.ts does that for commits, and files.ts for the commands that name one file.
 //
 // Invariant: the parent of every entry has an entry. It is a directory, unless an older command made it a file.
 
 import { RULES_SINCE } from '../../../codec/versions.ts';
 import { lockOf } from '../access/access.ts';
 import { hasOldRules } from '../base/limits.ts';
-import { compareText } from '../base/sorted-list.ts';
 import { NO_CONTENT, withPast } from '../base/past-contents.ts';
+import { compareText } from '../base/sorted-list.ts';
 import type { Directory } from '../model/directories.ts';
 import type { EntryChange, Place } from '../model/entries.ts';
 import { Entry, type File } from '../model/entry.ts';
@@ -107,8 +107,9 @@ function createEntry(state: State, entry: Entry, parents: Parents): void {
 }
 
 /**
- * Prepares the place of a version that is about to be listed. A symlink or a tree of empty directories there is replaced, and the file's
- * publisher pays for new parent directories. @returns the fields that make the version an entry.
+ * Prepares the place of a version that is about to be listed. A symlink or a tree of empty directories there is
+ * replaced, and the file's publisher pays for new parent directories.
+ * @returns the fields that make the version an entry.
  */
 export function makeFileEntry(state: State, file: File): EntryChange {
   ensureTree(state, file.group);
@@ -139,7 +140,8 @@ export function removeEntry(state: State, entry: Entry): void {
 }
 
 /**
- * Leaves a tombstone at an entry's place. A file that has descendants, which the older commands allow, leaves a directory.
+ * Leaves a tombstone at an entry's place. A file that has descendants, which the older commands allow, leaves a
+ * directory.
  * @param content what the path held: a manifest hash in hex, or NO_CONTENT; '' records nothing.
  * @param leave deletes, retires or moves the entry.
  */
@@ -174,7 +176,10 @@ export function addToPast(state: State, place: Place, content: string): void {
   state.entries.add(Object.assign(tombstone, { past: withPast('', content) }, newIdentity(state, tombstone.group)));
 }
 
-/** Removes this directory and its ancestors, while they are implicit and empty. Older daemons remove files only, also when a directory goes. */
+/**
+ * Removes this directory and its ancestors, while they are implicit and empty. Older daemons remove files only, also
+ * when a directory goes.
+ */
 export function pruneParents(state: State, directory: Directory): void {
   const entry = state.entries.live(placeOfDirectory(directory));
   if (entry?.kind !== 'directory' || entry.origin > 0 || hasDescendants(state, entry)) return;

@@ -310,8 +310,8 @@ export function forgetVersion(state: State, file: File): void {
 }
 
 /**
- * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest LATEST_VERSIONS_KEPT
- * always stay.
+ * Chooses the version to thin out: one without a copy, else the least valuable by lifetime. The latest
+ * LATEST_VERSIONS_KEPT always stay.
  */
 function leastMissed(state: State, versions: readonly File[]): File {
   const old = versions.slice(0, -LATEST_VERSIONS_KEPT);

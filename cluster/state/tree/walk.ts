@@ -2,7 +2,7 @@
 
 import type { Directory, Separator } from '../model/directories.ts';
 import type { State } from '../model/state.ts';
-import { mergeByKey, mapped } from '../storage/sequences.ts';
+import { mapped, mergeByKey } from '../storage/sequences.ts';
 
 /** The source of a tree walk. `B` represents a directory, and `T` an item. */
 export interface Walk<B, T> {

@@ -7,7 +7,9 @@ import { MtError } from '../../errors.ts';
 import { SYSTEM } from './kind.ts';
 import { HAS_MODES, ownUid } from './users.ts';
 
-/** `sun_path` with its closing NUL is 108 bytes on Linux and 104 on macOS. On Windows a file there only names a pipe. */
+/**
+ * `sun_path` with its closing NUL is 108 bytes on Linux and 104 on macOS. On Windows a file there only names a pipe.
+ */
 const SOCKET_PATH_BYTES_MAX = { linux: 107, macos: 103, windows: 32_000 };
 
 /** Returns mini-torrent's directory in the XDG state directory; on Windows in %LOCALAPPDATA%. */
@@ -89,7 +91,10 @@ export function defaultTrackerInfoPath(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'trackers.txt');
 }
 
-/** A peer daemon's control socket: MT_SOCKET, else in $XDG_RUNTIME_DIR/mini-torrent/, else in the default data directory. */
+/**
+ * A peer daemon's control socket: MT_SOCKET, else in $XDG_RUNTIME_DIR/mini-torrent/, else in the default data
+ * directory.
+ */
 export function defaultSocket(env: NodeJS.ProcessEnv): string {
   return env.MT_SOCKET || (runtimeSocket(env) ?? dataDirSocket(env));
 }

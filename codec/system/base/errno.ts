@@ -23,7 +23,9 @@ export function isOutOfSpace(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', 'SQLITE_FULL'].includes(errnoOf(error));
 }
 
-/** Whether macOS may have refused access by its privacy settings, as to Documents. File permissions give EACCES instead. */
+/**
+ * Whether macOS may have refused access by its privacy settings, as to Documents. File permissions give EACCES instead.
+ */
 export function isPrivacyRefusal(error: unknown): boolean {
   return SYSTEM === 'macos' && errnoOf(error) === 'EPERM';
 }

@@ -1,4 +1,5 @@
-// The oldest system libraries that the Linux programs run with. SQLite's prebuilt addon sets them; Node itself needs less.
+// The oldest system libraries that the Linux programs run with. SQLite's prebuilt addon sets them; Node itself needs
+// less.
 import { MtError } from '../../errors.ts';
 
 export const GLIBC_MIN = '2.34';

@@ -41,7 +41,8 @@ function posixWord(text: string): string {
  * runs nothing.
  */
 function windowsWord(text: string): string {
-  // PowerShell splats `@a`, makes a list of `a,b`, splits `-a.txt` at the dot, and keeps a bare `--` from a script such as mt.ps1.
+  // PowerShell splats `@a`, makes a list of `a,b`, splits `-a.txt` at the dot, and keeps a bare `--` from a script such
+  // as mt.ps1.
   if (/^(?:--?\w[\w-]*|[\w.+=:/\\][\w.@+=:/\\-]*)$/.test(text)) return text;
   const isExpanded = /[$`“”„]/.test(text);
   // To cmd.exe single quotes mean nothing.

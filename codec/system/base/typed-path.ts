@@ -1,13 +1,13 @@
-// Resolves a path that a person typed where no shell expanded it: in a configuration file, an environment variable, `--flag=~/x`, a
-// field of the page, or any argument under cmd.exe. All programs use it for every such path.
+// Resolves a path that a person typed where no shell expanded it: in a configuration file, an environment variable,
+// `--flag=~/x`, a field of the page, or any argument under cmd.exe. All programs use it for every such path.
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { orNull } from '../../or-null.ts';
 import { stripBom } from '../../text/typed-text.ts';
 import { warnOnStderr } from '../../text/warning.ts';
-import { SYSTEM } from './kind.ts';
 import { homeDir } from './default-paths.ts';
+import { SYSTEM } from './kind.ts';
 
 /** Matches a path's first component if it may stand for the home directory. */
 const HOME = /^(?:~([\w.-]*)|\$HOME|\$\{HOME\}|%USERPROFILE%|\$env:USERPROFILE)(?=$|[/\\])/;
@@ -31,7 +31,10 @@ export function resolveTypedPath(typed: string, env: NodeJS.ProcessEnv, folder =
   return literal;
 }
 
-/** Expands the home directory and a file: URL, and drops what copying adds: quotation marks around a full path, a line end. */
+/**
+ * Expands the home directory and a file: URL, and drops what copying adds: quotation marks around a full path, a line
+ * end.
+ */
 export function expandPath(typed: string, env: NodeJS.ProcessEnv): string {
   const text = stripBom(typed).replace(/\r\n?$/, '');
   const inner = /^\s*(["'])(.+)\1\s*$/.exec(text)?.[2];

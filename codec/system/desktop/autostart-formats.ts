@@ -1,17 +1,23 @@
-// An autostart entry in the format of each system: a systemd user unit, a launchd agent, a command line for the Run key. Pure.
+// An autostart entry in the format of each system: a systemd user unit, a launchd agent, a command line for the Run
+// key. Pure.
 
 export interface AutostartEntry {
   /** The name of the unit, agent or registry value. */
   readonly name: string;
   readonly description: string;
-  /** Absolute paths of the executable and, unless it is the single executable, of its script. No shell and no PATH are involved. */
+  /**
+   * Absolute paths of the executable and, unless it is the single executable, of its script. No shell and no PATH are
+   * involved.
+   */
   readonly program: readonly string[];
   readonly args: readonly string[];
   /** Variables that the user may have set in a shell's start-up file, which a service manager does not read. */
   readonly env: Readonly<Record<string, string>>;
   /** Whether the command exits after starting a background process. */
   readonly forks: boolean;
-  /** For a command that forks: the flag that makes it stay, and fail if that process crashes. launchd follows no fork. */
+  /**
+   * For a command that forks: the flag that makes it stay, and fail if that process crashes. launchd follows no fork.
+   */
   readonly waitFlag?: string;
   /** The file for the command's output, where the system has no journal. */
   readonly log: string;

@@ -1,4 +1,5 @@
-// Installs and removes the entry that makes the system start a program when its user logs in. It starts and stops nothing itself.
+// Installs and removes the entry that makes the system start a program when its user logs in. It starts and stops
+// nothing itself.
 
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -6,10 +7,10 @@ import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, s
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../../errors.ts';
 import { orNull } from '../../or-null.ts';
+import { configDir, homeDir, stateDir } from '../base/default-paths.ts';
 import { isOutOfSpace } from '../base/errno.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
-import { configDir, homeDir, stateDir } from '../base/default-paths.ts';
 import { systemProgram } from '../base/tools.ts';
 import { replaceFileSync } from '../files/durable.ts';
 import { makePrivateDirectory } from '../files/private.ts';
@@ -136,7 +137,8 @@ export function ownUnitPath(name: string, env: Env): string | null {
 /**
  * Makes the running program start at login with these arguments. An entry of that name is replaced.
  * @param args what follows the script, or the single executable.
- * @returns where the entry is, and why it will have no effect here, if so. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
+ * @returns where the entry is, and why it will have no effect here, if so.
+ * @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
  */
 export function installAutostart(
   wanted: Pick<AutostartEntry, 'name' | 'description' | 'args' | 'forks' | 'waitFlag'>,

@@ -57,8 +57,9 @@ export function notify(text: string): void {
 }
 
 /**
- * Shows a window that stays for a day, where notifications cannot be relied on: macOS posts ours as Script Editor's, which usually lacks
- * the permission. @returns whether this is such a system.
+ * Shows a window that stays for a day, where notifications cannot be relied on: macOS posts ours as Script Editor's,
+ * which usually lacks the permission.
+ * @returns whether this is such a system.
  */
 export function showAlert(text: string): boolean {
   if (SYSTEM !== 'macos') return false;

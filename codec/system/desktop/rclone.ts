@@ -18,7 +18,8 @@ const FLAGS = [
   '--read-only',
   // No configuration file: the user's may be encrypted.
   '--config=',
-  // By default a read of 4 KiB fetches 10 MiB or more. The daemon reads ahead within each request, and requests double in size.
+  // By default a read of 4 KiB fetches 10 MiB or more. The daemon reads ahead within each request, and requests double
+  // in size.
   '--buffer-size=0',
   '--vfs-read-chunk-size=256K',
   '--vfs-read-chunk-size-limit=256M',

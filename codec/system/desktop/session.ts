@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { orNull } from '../../or-null.ts';
-import { SYSTEM } from '../base/kind.ts';
 import { runtimeDir } from '../base/default-paths.ts';
+import { SYSTEM } from '../base/kind.ts';
 import { findTool, runTool } from '../base/tools.ts';
 
 type Env = NodeJS.ProcessEnv;

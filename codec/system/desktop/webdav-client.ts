@@ -1,5 +1,5 @@
-// Each system's own WebDAV client, which shows a URL as a read-only drive: rclone on Linux (rclone.ts), `mount_webdav` on macOS, and the
-// WebClient service on Windows.
+// Each system's own WebDAV client, which shows a URL as a read-only drive: rclone on Linux (rclone.ts), `mount_webdav`
+// on macOS, and the WebClient service on Windows.
 import { MtError } from '../../errors.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { runTool } from '../base/tools.ts';
@@ -27,7 +27,10 @@ export interface Mount {
 export interface WebDavClient {
   /** Whether a mount point is a drive letter such as `M:`, not a directory. */
   readonly usesDriveLetters: boolean;
-  /** The paths that programs have open below a mount point. Only for a client that reads an open file with several requests. */
+  /**
+   * The paths that programs have open below a mount point. Only for a client that reads an open file with several
+   * requests.
+   */
   readonly openPaths: ((mountPoint: string) => Promise<ReadonlySet<string>>) | null;
   /** Returns how to install the missing programs; null if none is missing. */
   missing(): string | null;

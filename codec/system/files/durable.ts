@@ -1,4 +1,5 @@
-// Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for directories.
+// Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for
+// directories.
 
 import { execFile } from 'node:child_process';
 import { constants, fsyncSync, renameSync, writeFileSync } from 'node:fs';
@@ -28,8 +29,8 @@ const SYNCFS_ERRORS = {
 };
 
 /**
- * Whether a flush has failed to write data. Linux reports that once and marks the pages as clean. So the next flush succeeds, and a read
- * may still return the bytes from the cache. Only writing them again makes them durable.
+ * Whether a flush has failed to write data. Linux reports that once and marks the pages as clean. So the next flush
+ * succeeds, and a read may still return the bytes from the cache. Only writing them again makes them durable.
  */
 export function isFailedFlush(error: unknown): boolean {
   return (
@@ -68,7 +69,8 @@ export async function syncDirectory(path: string): Promise<void> {
 
 /**
  * Flushes the whole file system of `path` with syncfs(2). Node lacks that call, so it runs coreutils.
- * @returns false if this system cannot, and each file needs its own fsync. @throws NodeJS.ErrnoException if data could not be written.
+ * @returns false if this system cannot, and each file needs its own fsync.
+ * @throws NodeJS.ErrnoException if data could not be written.
  */
 export async function syncWholeDisk(path: string): Promise<boolean> {
   if (SYSTEM !== 'linux') return false;

@@ -8,7 +8,9 @@ import { stateDir } from '../base/default-paths.ts';
 
 /** The `application_id` of such a backup: "MTKY". */
 export const KEY_BACKUP_ID = 0x4d544b59;
-/** https://sqlite.org/fileformat.html, 1.3: the header begins with this text, and has the application id at this offset. */
+/**
+ * https://sqlite.org/fileformat.html, 1.3: the header begins with this text, and has the application id at this offset.
+ */
 const SQLITE_MAGIC = 'SQLite format 3\0';
 const ID_OFFSET = 68;
 export const KEY_BACKUP_HEAD_SIZE = ID_OFFSET + 4;

@@ -1,5 +1,6 @@
-// File names that this system reserves. File systems reject further ones, which are tested (daemon/transfers/fetch/swarm/names.ts).
-// These must not even be tested: `COM1` opens a device, and `a:b` an alternate data stream of the file `a`.
+// File names that this system reserves. File systems reject further ones, which are tested
+// (daemon/transfers/fetch/swarm/names.ts). These must not even be tested: `COM1` opens a device, and `a:b` an alternate
+// data stream of the file `a`.
 import { SYSTEM } from '../base/kind.ts';
 
 const DEVICE = /^(?:con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³]) *(?:[.:]|$)/i;

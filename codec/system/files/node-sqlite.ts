@@ -1,4 +1,5 @@
-// Node's own SQLite, for scratch files and locks. The bundle of `mt` has no native addon, and loads this module only when it is needed.
+// Node's own SQLite, for scratch files and locks. The bundle of `mt` has no native addon, and loads this module only
+// when it is needed.
 import type { DatabaseSync } from 'node:sqlite';
 
 export const SQLITE_BUSY = 5;

@@ -1,4 +1,5 @@
-// Recognises the folders of other sync products. Two products that sync the same files copy each other's conflicts and deletions.
+// Recognises the folders of other sync products. Two products that sync the same files copy each other's conflicts and
+// deletions.
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';

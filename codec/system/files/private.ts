@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { shellWord } from '../base/shell-word.ts';
 import { HAS_MODES } from '../base/users.ts';
-import { restrictAcl, restrictAclCommand, hasPublicAcl } from './windows-acl.ts';
+import { hasPublicAcl, restrictAcl, restrictAclCommand } from './windows-acl.ts';
 
 const OTHERS = 0o077;
 

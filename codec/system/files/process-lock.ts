@@ -1,5 +1,6 @@
-// The one kind of lock between processes: SQLite's exclusive lock on an empty file. The system releases it when its holder ends, however
-// that happens, so no lock is ever stale and no timer breaks one. The file stays: deleting it would let two processes lock two files.
+// The one kind of lock between processes: SQLite's exclusive lock on an empty file. The system releases it when its
+// holder ends, however that happens, so no lock is ever stale and no timer breaks one. The file stays: deleting it
+// would let two processes lock two files.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../errors.ts';
 import { openDatabase, SQLITE_BUSY, sqliteCodeOf } from './node-sqlite.ts';

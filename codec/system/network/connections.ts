@@ -12,7 +12,8 @@ import { ownUid } from '../base/users.ts';
 export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePort' | 'localPort'>): boolean {
   if (SYSTEM !== 'linux') return true;
   try {
-    const ownersIn = (table: string) => socketOwnersOf(readFileSync(`/proc/net/${table}`, 'utf8'), remotePort!, localPort!);
+    const ownersIn = (table: string) =>
+      socketOwnersOf(readFileSync(`/proc/net/${table}`, 'utf8'), remotePort!, localPort!);
     const uids = ownersIn('tcp');
     // Java connects to an IPv4 address with an IPv6 socket.
     if (existsSync('/proc/net/tcp6')) uids.push(...ownersIn('tcp6'));

@@ -9,7 +9,13 @@ export const NEEDS_LOCAL_NETWORK_PERMISSION = SYSTEM === 'macos';
  * Reports whether a dial may have failed for lack of that permission. A denial looks like a missing route, as does a
  * computer that is off, so this cannot be certain.
  */
-export function mayLackLocalNetworkPermission({ code, address = '' }: { code?: string | undefined; address?: string }): boolean {
+export function mayLackLocalNetworkPermission({
+  code,
+  address = '',
+}: {
+  code?: string | undefined;
+  address?: string;
+}): boolean {
   if (!NEEDS_LOCAL_NETWORK_PERMISSION || code !== 'EHOSTUNREACH' || isIP(address) === 0) return false;
   const local = new BlockList();
   local.addSubnet('10.0.0.0', 8);

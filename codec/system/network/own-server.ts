@@ -1,5 +1,5 @@
-// What a daemon needs to know about a server that its user runs on the same computer. It reads the server's files, because a daemon may
-// have been started before the server.
+// What a daemon needs to know about a server that its user runs on the same computer. It reads the server's files,
+// because a daemon may have been started before the server.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,10 @@ export function hasOwnTracker(env: NodeJS.ProcessEnv): boolean {
   return existsSync(ownTrackerDir(env));
 }
 
-/** The bytes that a folder at this path leaves free for the tracker and for uploads; 0 unless `mt server` stores those on its disk. */
+/**
+ * The bytes that a folder at this path leaves free for the tracker and for uploads; 0 unless `mt server` stores those
+ * on its disk.
+ */
 export function serverReserveAt(path: string, capacityBytes: number, env: NodeJS.ProcessEnv): number {
   const lastStart = join(ownServerDir(env), 'last-start.json');
   if (!existsSync(lastStart)) return 0;

@@ -1,5 +1,5 @@
-// The directory of `--packages`: the output of `npm run package`, checked against its index. An operator may replace the files at any time,
-// so each use checks them again. A file is hashed only when its metadata has changed.
+// The directory of `--packages`: the output of `npm run package`, checked against its index. An operator may replace
+// the files at any time, so each use checks them again. A file is hashed only when its metadata has changed.
 import { createHash } from 'node:crypto';
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -53,7 +53,10 @@ export class PackageDirectory {
     return { index: files.length > 0 ? { ...listed, files } : null, problem };
   }
 
-  /** Runs `work` with the verified file. A read fails once the file is overwritten. @throws MtError INVALID_ARGUMENT, or the system's error. */
+  /**
+   * Runs `work` with the verified file. A read fails once the file is overwritten.
+   * @throws MtError INVALID_ARGUMENT, or the system's error.
+   */
   async use({ name, size, sha256 }: PackageFile, work: (file: Servable) => Promise<void>): Promise<void> {
     await using handle = await this.#open(name);
     const stats = await handle.stat();

@@ -1,5 +1,5 @@
-// The Linux executable ends with the SHA-256 of what precedes it. Archive managers leave a damaged file behind, and it may still start.
-// This detects accidents only: it is no signature.
+// The Linux executable ends with the SHA-256 of what precedes it. Archive managers leave a damaged file behind, and it
+// may still start. This detects accidents only: it is no signature.
 import { hash } from 'node:crypto';
 
 const HASH_BYTES = 32;

@@ -1,5 +1,5 @@
-// Loads native addons. Native code can only be loaded from a file, so the single executable first writes its addons to files that nobody
-// else can modify or replace.
+// Loads native addons. Native code can only be loaded from a file, so the single executable first writes its addons to
+// files that nobody else can modify or replace.
 import { hash, randomUUID } from 'node:crypto';
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import type * as Koffi from 'koffi';
 import { orNull } from '../../or-null.ts';
+import { stateDir } from '../base/default-paths.ts';
 import { SYSTEM } from '../base/kind.ts';
 import { explainOldSystem } from '../base/libraries.ts';
 import { IS_SINGLE_EXECUTABLE } from '../base/own-files.ts';
-import { stateDir } from '../base/default-paths.ts';
 import { HAS_PROC_FD, pathThroughFd } from '../files/open-files.ts';
 import { makePrivateDirectory } from '../files/private.ts';
 
@@ -38,7 +38,10 @@ export function loadFfi(): typeof Koffi {
   return require(`${addon.package}/${addon.path}`);
 }
 
-/** Loads an addon of the single executable. @throws the system's last error, if code cannot be loaded from any of the directories. */
+/**
+ * Loads an addon of the single executable.
+ * @throws the system's last error, if code cannot be loaded from any of the directories.
+ */
 export function loadEmbeddedAddon(name: Embedded): unknown {
   const code = Buffer.from(getRawAsset(`${name}.node`));
   if (SYSTEM === 'windows') return openAddon(storeAddon(name, code));
@@ -63,8 +66,8 @@ function loadUnnamed(name: Embedded, code: Buffer, folder: string): unknown {
     writeFileSync(fd, code);
     if (!HAS_PROC_FD) return openAddon(path);
     rmSync(path);
-    // dlopen returns the library that it has loaded under the same path before, and descriptors are reused. So each addon has its own
-    // number of leading slashes.
+    // dlopen returns the library that it has loaded under the same path before, and descriptors are reused. So each
+    // addon has its own number of leading slashes.
     return openAddon('/'.repeat(EMBEDDED.indexOf(name)) + pathThroughFd(fd, path));
   } finally {
     closeSync(fd);

@@ -1,7 +1,9 @@
-// Replaces this process with a program that can reach only one directory and the system's libraries. It needs no privileges. Landlock
-// limits the files, and seccomp refuses the system calls that Landlock leaves open, such as those for sockets and file modes.
+// Replaces this process with a program that can reach only one directory and the system's libraries. It needs no
+// privileges. Landlock limits the files, and seccomp refuses the system calls that Landlock leaves open, such as those
+// for sockets and file modes.
 //
-// Both apply to the calling thread only. `execve` ends the other threads, so the program and its children inherit the limits everywhere.
+// Both apply to the calling thread only. `execve` ends the other threads, so the program and its children inherit the
+// limits everywhere.
 import { closeSync, existsSync, fstatSync, openSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { getSystemErrorName } from 'node:util';

@@ -1,5 +1,5 @@
-// Returns memory to the system once work has ended. V8, SQLite and malloc each keep what they have needed once, and an idle process never
-// comes under the pressure that makes them let go.
+// Returns memory to the system once work has ended. V8, SQLite and malloc each keep what they have needed once, and an
+// idle process never comes under the pressure that makes them let go.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { orNull } from '../../or-null.ts';

@@ -7,7 +7,10 @@ import { loadFfi } from './addons.ts';
 type CType = 'int' | 'long' | 'void *';
 
 export interface Libc {
-  /** Declares a function. A variadic one, such as `fcntl` or `syscall`, is declared with the arguments that it is called with. */
+  /**
+   * Declares a function. A variadic one, such as `fcntl` or `syscall`, is declared with the arguments that it is called
+   * with.
+   */
   func(name: string, result: 'int' | 'long', parameters: readonly CType[]): (...values: unknown[]) => number;
   /** Returns the errno of this thread's last call. */
   errno(): number;
@@ -30,8 +33,8 @@ export function loadLibc(): Libc | null {
 }
 
 /**
- * As `process.exit`, but without native destructors if Koffi is loaded. Its destructor syncs the standard streams, and never returns if
- * that fails, as with a log file on a failing disk.
+ * As `process.exit`, but without native destructors if Koffi is loaded. Its destructor syncs the standard streams, and
+ * never returns if that fails, as with a log file on a failing disk.
  */
 export function exitWithoutDestructors(code: number): never {
   process.once('exit', () => loaded?.func('_exit', 'int', ['int'])(code));

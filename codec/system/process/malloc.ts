@@ -13,8 +13,8 @@ const FREE_TOP_BYTES_MAX = 256 * 1024;
 const MAPPED_BYTES_MIN = 4 * 2 ** 20;
 
 /**
- * Bounds the free memory at the top of each thread's arena, which `trimHeap` does not reach. By default, each of V8's four compiler
- * threads keeps about 3 MiB there.
+ * Bounds the free memory at the top of each thread's arena, which `trimHeap` does not reach. By default, each of V8's
+ * four compiler threads keeps about 3 MiB there.
  */
 export function limitFreeHeap(): void {
   const mallopt = orNull(() => loadLibc()?.func('mallopt', 'int', ['int', 'int']));

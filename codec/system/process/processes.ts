@@ -35,8 +35,8 @@ export function openFilesLimit(pid: number): number | null {
 }
 
 /**
- * True when stdin is no terminal, or this process is in the terminal's foreground. A background job that reads its terminal would be
- * suspended.
+ * True when stdin is no terminal, or this process is in the terminal's foreground. A background job that reads its
+ * terminal would be suspended.
  */
 export function isForeground(): boolean {
   if (!process.stdin.isTTY || SYSTEM !== 'linux') return true; // elsewhere we cannot know

@@ -1,5 +1,6 @@
-// The seccomp filter of a confined program (confine.ts), in classic BPF. It refuses the calls by which a program could still reach the
-// network, other processes or other files' metadata. A list of allowed calls would break with the next release of a library.
+// The seccomp filter of a confined program (confine.ts), in classic BPF. It refuses the calls by which a program could
+// still reach the network, other processes or other files' metadata. A list of allowed calls would break with the next
+// release of a library.
 
 /** Each call's number on x86-64 and on arm64, which lacks the oldest calls. */
 export const REFUSED_CALLS: Readonly<Record<string, readonly [x64: number, arm64: number | null]>> = {

@@ -26,7 +26,8 @@ export function isLeaseRefused(fd: number): boolean | null {
   const libc = HAS_PROC_FD ? loadLibc() : null;
   if (!libc) return null;
   fcntl ??= libc.func('fcntl', 'int', ['int', 'int', 'long']);
-  // A writer that arrives during the lease is announced by a signal. The default, SIGIO, ends the process, and SIGURG is ignored.
+  // A writer that arrives during the lease is announced by a signal. The default, SIGIO, ends the process, and SIGURG
+  // is ignored.
   if (fcntl(fd, F_SETSIG, osConstants.signals.SIGURG) !== 0) return null;
   if (fcntl(fd, F_SETLEASE, F_RDLCK) !== 0) return libc.errno() === osConstants.errno.EAGAIN || null;
   fcntl(fd, F_SETLEASE, F_UNLCK);

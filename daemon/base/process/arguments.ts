@@ -12,7 +12,12 @@ import { type AdmissionLimits, readConnectionLimits } from '../../../codec/servi
 import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
 import { parsePort } from '../../../codec/service/monitor.ts';
 import { type FlagValues, flagsOf, loadSettings, printConfig, type Settings } from '../../../codec/service/settings.ts';
-import { defaultPeerDir, defaultSocket, defaultTrackerInfoPath, requireSocketPath } from '../../../codec/system/base/default-paths.ts';
+import {
+  defaultPeerDir,
+  defaultSocket,
+  defaultTrackerInfoPath,
+  requireSocketPath,
+} from '../../../codec/system/base/default-paths.ts';
 import { joinUnits, parseRate } from '../../../codec/text/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT, PORT_DEFAULT } from '../system/listen-defaults.ts';
 import { type LastStart, readLastStart } from './last-start.ts';

@@ -5,8 +5,19 @@ import { closeSync, constants, fstatSync, openSync } from 'node:fs';
 import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
-import { DIRECTORY_HANDLE_FLAGS, HAS_PROC_FD, currentPathOfFd, pathThroughFd } from '../../../codec/system/files/open-files.ts';
-import { findInsecureAncestor, followOwnSymlinks, hasPrivateAncestor, mayOthersWrite, writableByOthersError } from './other-users.ts';
+import {
+  currentPathOfFd,
+  DIRECTORY_HANDLE_FLAGS,
+  HAS_PROC_FD,
+  pathThroughFd,
+} from '../../../codec/system/files/open-files.ts';
+import {
+  findInsecureAncestor,
+  followOwnSymlinks,
+  hasPrivateAncestor,
+  mayOthersWrite,
+  writableByOthersError,
+} from './other-users.ts';
 
 /** Identifies a directory across restarts. */
 export interface DirectoryIdentity {
@@ -164,8 +175,8 @@ export async function openWithoutSymlinks(path: string, flags: number, mode?: nu
 }
 
 /**
- * Resolves many paths below a directory handle with synchronous calls, following no symlink. Each directory is opened once
- * for a run of paths in it.
+ * Resolves many paths below a directory handle with synchronous calls, following no symlink. Each directory is opened
+ * once for a run of paths in it.
  */
 export class PathResolver {
   readonly #root: string;
@@ -204,7 +215,8 @@ export class PathResolver {
     const path = `${this.#ancestors.at(-1)?.root ?? this.#root}/${name}`;
     const fd = openSync(path, DIRECTORY_HANDLE_FLAGS | constants.O_NOFOLLOW);
     this.#ancestors.push({ name, fd, root: pathThroughFd(fd, path) });
-    if (!HAS_PROC_FD && mayOthersWrite(fstatSync(fd, { bigint: true })) && !hasPrivateAncestor(path)) throw writableByOthersError(path);
+    if (!HAS_PROC_FD && mayOthersWrite(fstatSync(fd, { bigint: true })) && !hasPrivateAncestor(path))
+      throw writableByOthersError(path);
   }
 
   #leave(depth: number): void {

@@ -27,9 +27,10 @@ export async function findInsecureAncestor(path: string): Promise<string | null>
 }
 
 /**
- * Resolves a typed path to an absolute one without symlinks. It checks and resolves in one walk, so that the path cannot
- * change in between.
- * @param typed absolute. @throws MtError PERMISSION when others may have put a symlink there; NodeJS.ErrnoException: ENOENT, ELOOP …
+ * Resolves a typed path to an absolute one without symlinks. It checks and resolves in one walk, so that the path
+ * cannot change in between.
+ * @param typed absolute.
+ * @throws MtError PERMISSION when others may have put a symlink there; NodeJS.ErrnoException: ENOENT, ELOOP …
  */
 export async function followOwnSymlinks(typed: string): Promise<string> {
   if (!HAS_MODES) return await realpath(typed);
@@ -84,7 +85,9 @@ function mayOthersReplace(found: Access, directory: Access): boolean {
 export function hasPrivateAncestor(path: string): boolean {
   if (path === dirname(path)) return false;
   const above = lstatSync(dirname(path), { bigint: true });
-  return (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || hasPrivateAncestor(dirname(path));
+  return (
+    (isTrusted(above.uid) && !has(above, constants.S_IXGRP | constants.S_IXOTH)) || hasPrivateAncestor(dirname(path))
+  );
 }
 
 /** Reports whether another user can create entries in this directory. */

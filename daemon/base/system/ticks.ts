@@ -1,5 +1,5 @@
-// Periodic timers that fire at multiples of their interval, so that they share their wake-ups. Waking the process costs an idle daemon
-// more CPU than the checks do. They do not keep the process alive.
+// Periodic timers that fire at multiples of their interval, so that they share their wake-ups. Waking the process costs
+// an idle daemon more CPU than the checks do. They do not keep the process alive.
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface Ticker {

@@ -30,7 +30,8 @@ export function streamOverWebSocket(webSocket: WebSocket): Duplex {
       let at = 0;
       for (; chunk.length - at > MESSAGE_BYTES_MAX; at += MESSAGE_BYTES_MAX)
         webSocket.send(chunk.subarray(at, at + MESSAGE_BYTES_MAX));
-      // A failed write is followed by `close`. An error here would discard the bytes that have arrived and were not read yet.
+      // A failed write is followed by `close`. An error here would discard the bytes that have arrived and were not
+      // read yet.
       webSocket.send(chunk.subarray(at), () => done());
     },
     final(done) {

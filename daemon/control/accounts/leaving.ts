@@ -149,11 +149,7 @@ async function listTogether({ client, session, namedMax }: Deps, leavers: Leaver
  * Lists the last copies one computer at a time, for trackers of release 0.4.0. This misses a file that two of the
  * leaving computers have.
  */
-async function listSingly(
-  { client, namedMax }: Deps,
-  { group_id, user_id }: Leavers,
-  wait: Wait,
-): Promise<OnlyCopies> {
+async function listSingly({ client, namedMax }: Deps, { group_id, user_id }: Leavers, wait: Wait): Promise<OnlyCopies> {
   const copies: OnlyCopies = { only_copies: [] };
   for (const { user_id: owner, fingerprint } of await client.listAll('list_computers', { group_id }, wait)) {
     if (user_id === null ? fingerprint === client.identity.fingerprint : owner === user_id)

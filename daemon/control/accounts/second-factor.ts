@@ -1,15 +1,15 @@
 // Control methods about the second factor and login codes, which a gateway offers too. Secrets and codes are generated
 // here, so that no response of the trackers contains one.
 import {
-  generateTotpSecret,
   generateRecoveryCode,
+  generateTotpSecret,
   hashRecoveryCode,
   parseTotpSecret,
 } from '../../../codec/auth/one-time-code.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { factorApi } from '../../../codec/control/factor-api.ts';
 import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
-import { TOTP_SECRET_SIZE, RECOVERY_CODE_COUNT } from '../../../codec/tracker/factor-rpc.ts';
+import { RECOVERY_CODE_COUNT, TOTP_SECRET_SIZE } from '../../../codec/tracker/factor-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';

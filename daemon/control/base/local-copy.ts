@@ -1,6 +1,6 @@
 // Locates this daemon's copy of a group's file: in a folder, or as a single share.
 import type { FileRef } from '../../../codec/ids.ts';
-import { isOutdated, absolutePathOf } from '../../folder/service/files.ts';
+import { absolutePathOf, isOutdated } from '../../folder/service/files.ts';
 import type { ControlContext } from './context.ts';
 
 type CopySources = Pick<ControlContext, 'folders' | 'shares'>;

@@ -1,4 +1,5 @@
-// Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted one.
+// Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted
+// one.
 
 import { prefixReason } from '../../../codec/causes/causes.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';

@@ -1,5 +1,5 @@
-// Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for the next start,
-// where flags and the configuration file take precedence.
+// Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for
+// the next start, where flags and the configuration file take precedence.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { TransferLimits } from '../../network/flow/ports.ts';

@@ -1,4 +1,5 @@
-// Control methods about a group's tree, directories and symlinks included. `list_tree` and `download_subdirectory` need no folder.
+// Control methods about a group's tree, directories and symlinks included. `list_tree` and `download_subdirectory` need
+// no folder.
 
 import type { browseApi } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';

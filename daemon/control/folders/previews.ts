@@ -1,4 +1,5 @@
-// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They change nothing.
+// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit
+// would delete. They change nothing.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { previewApi } from '../../../codec/control/preview-api.ts';
 import { pagesOf } from '../../../codec/pages.ts';

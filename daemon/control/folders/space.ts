@@ -1,4 +1,5 @@
-// Control methods for a group that is larger than the disk (codec/control/space-api.ts). daemon/folder/selective-sync/ does the work.
+// Control methods for a group that is larger than the disk (codec/control/space-api.ts). daemon/folder/selective-sync/
+// does the work.
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { spaceApi } from '../../../codec/control/space-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -14,7 +15,7 @@ import {
 } from '../../folder/core/selection.ts';
 import type { Engine } from '../../folder/engine/engine.ts';
 import { PRIVATE_DIRECTORY } from '../../folder/rules/ignore.ts';
-import { previewFetch, availableBytesAt } from '../../folder/selective-sync/fit.ts';
+import { availableBytesAt, previewFetch } from '../../folder/selective-sync/fit.ts';
 import { FreeOperation } from '../../folder/selective-sync/free.ts';
 import { totalsAt, untilFetched } from '../../folder/selective-sync/pin.ts';
 import { requireRunning, type WaitOptions } from '../../folder/selective-sync/progress.ts';

@@ -1,7 +1,7 @@
 // Inspects what links expose and what was uploaded, for the output of `mt link`. Also has this computer's folder keep
 // the files of a fixed link.
 
-import { type FileTree, directoryPages } from '../../../codec/content/file-tree.ts';
+import { directoryPages, type FileTree } from '../../../codec/content/file-tree.ts';
 import { type Disclosure, IGNORED_UPLOADS_MAX, type IgnoredUpload } from '../../../codec/control/link-control.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
@@ -112,11 +112,7 @@ export async function finishLinkChecks(
 /**
  * Returns the spooled uploads that an ignore rule matches. No folder fetches them, so they stay in the gateway's spool.
  */
-export async function ignoredUploadsOf(
-  deps: LinkDeps,
-  group_id: string,
-  wait: CallSettings,
-): Promise<IgnoredUpload[]> {
+export async function ignoredUploadsOf(deps: LinkDeps, group_id: string, wait: CallSettings): Promise<IgnoredUpload[]> {
   if ((deps.client.connection?.version ?? 0) < PROTOCOL_SINCE.liveLinks) return [];
   const read = (from: string | null) => deps.client.read('list_spooled', { group_id, from }, wait);
   let page = await read(null);
@@ -157,8 +153,7 @@ class NamedPaths {
  */
 async function hiddenTest(deps: LinkDeps, link: InspectedLink, wait: CallSettings) {
   const folder = deps.folders?.receiver(link.group_id);
-  const rules =
-    folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(deps, link.group_id, wait);
+  const rules = folder?.record.mode === 'two-way' ? folder.view.rules() : await groupRulesOf(deps, link.group_id, wait);
   const start = parentOf(link.path).length;
   return (path: string): boolean => /(^|\/)\./.test(path.slice(start)) || rules.ignoredBy(path, false) !== null;
 }

@@ -2,10 +2,16 @@
 // opened.
 
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, urlReachability } from '../../../codec/auth/link-secret.ts';
+import {
+  generateLinkSecret,
+  hashLinkSecret,
+  linkKeyOf,
+  linkUrlsOf,
+  urlReachability,
+} from '../../../codec/auth/link-secret.ts';
 import type { SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import type { linkControl, CreatedLink } from '../../../codec/control/link-control.ts';
+import type { CreatedLink, linkControl } from '../../../codec/control/link-control.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';
 import { leafName } from '../../../codec/group-path.ts';
 import { versionUrlOf } from '../../../codec/http/version-address.ts';
@@ -15,7 +21,7 @@ import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
 import { publishChangesAt } from './link-changes.ts';
-import { finishLinkChecks, ignoredUploadsOf, type LinkDeps, inspectLink } from './link-inspection.ts';
+import { finishLinkChecks, ignoredUploadsOf, inspectLink, type LinkDeps } from './link-inspection.ts';
 
 export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = deps;
@@ -33,7 +39,12 @@ export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof t
         request,
         callOptions({ timeout_ms }),
       );
-      const made: CreatedLink = { link_id, ...linkUrlsOf(gateway_url, secret), expires_at, reach: urlReachability(gateway_url) };
+      const made: CreatedLink = {
+        link_id,
+        ...linkUrlsOf(gateway_url, secret),
+        expires_at,
+        reach: urlReachability(gateway_url),
+      };
       if (unpublished.length > 0 && mode !== 'upload') made.unpublished = unpublished;
       try {
         const link = { group_id, link_id, path, isFixed: mode === 'fixed' };

@@ -6,8 +6,8 @@ import { sep } from 'node:path';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
 import {
-  defaultPeerDir,
   dataDirSocket,
+  defaultPeerDir,
   requireSocketPath,
   runtimeDir,
   runtimeSocket,

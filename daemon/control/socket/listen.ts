@@ -6,13 +6,13 @@ import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
 import {
-  removePipeFile,
   generatePipe,
   HAS_PIPES,
   isPipeInUse,
-  writePipeFile,
   type Pipe,
   readPipeFile,
+  removePipeFile,
+  writePipeFile,
 } from '../../../codec/system/network/pipes.ts';
 import { stateError } from '../../base/system/disk-error.ts';
 import { prepareSocketDirectory } from './socket-dir.ts';

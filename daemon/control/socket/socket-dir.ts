@@ -1,5 +1,5 @@
-// Makes sure that only this user can write to the directory of the control socket. Otherwise somebody else could replace the socket with
-// their own and receive passwords.
+// Makes sure that only this user can write to the directory of the control socket. Otherwise somebody else could
+// replace the socket with their own and receive passwords.
 import { statSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';

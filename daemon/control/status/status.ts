@@ -83,7 +83,8 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       return { unconfined: program && reason ? { program, reason, has_remedy: MAY_CONFINE } : null };
     },
     check_clocks: async (params, { signal }) => {
-      await client.read('read_clocks', {}, callOptions(params, signal)); // connects first, so that the handshake is not measured
+      // connects first, so that the handshake is not measured
+      await client.read('read_clocks', {}, callOptions(params, signal));
       const requestedAtMs = performance.now();
       const { now, others } = await client.read('read_clocks', {}, callOptions(params, signal));
       const ahead_ms = now - Date.now();

@@ -10,7 +10,7 @@ import type { Shares } from '../../transfers/shares/registry.ts';
 import type { Row } from '../core/entries.ts';
 import { isSelected } from '../core/selection.ts';
 import { PENDING } from '../core/states.ts';
-import { isOutdated, absolutePathOf } from '../service/files.ts';
+import { absolutePathOf, isOutdated } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 
@@ -28,7 +28,8 @@ export function entryStateOf(stores: LocalHolders, groupId: string, entry: Liste
 }
 
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
-  if (folder.view.failure) return { state: 'problem', ...noteOf(problemFromError(folder.view.failure)), local_path: null };
+  if (folder.view.failure)
+    return { state: 'problem', ...noteOf(problemFromError(folder.view.failure)), local_path: null };
   const { local, remote, problem, state, marks } = row;
   const local_path = local ? absolutePathOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
@@ -58,7 +59,8 @@ function noteOf(reason: Reason): Pick<EntryRow, 'note' | 'cause' | 'args'> {
 function outsideFolder({ folders, shares }: LocalHolders, groupId: string, path: string): EntryState {
   const file = { groupId, fileName: fileNameOfPath(path) };
   const found = folders.files.intact(file);
-  if (found) return { state: isOutdated(found.row) ? 'outdated' : 'here', note: null, local_path: absolutePathOf(found) };
+  if (found)
+    return { state: isOutdated(found.row) ? 'outdated' : 'here', note: null, local_path: absolutePathOf(found) };
   const record = shares.record(file);
   if (!record || !shares.files.isServable(record)) return { state: 'remote', note: null, local_path: null };
   return { state: shares.newerVersion(file) === null ? 'here' : 'outdated', note: null, local_path: record.path };

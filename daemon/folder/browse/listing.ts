@@ -1,9 +1,9 @@
-// One page of a directory or a search. The trackers supply the group's entries, and the synced folder adds what is only on this computer
-// and the state of each row. Without trackers the folder supplies everything.
+// One page of a directory or a search. The trackers supply the group's entries, and the synced folder adds what is only
+// on this computer and the state of each row. Without trackers the folder supplies everything.
 
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { type EntryQuery, pathMatcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { type EntryQuery, PageSelector, pathMatcherOf, sortKeyOf } from '../../../codec/entry-order.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
@@ -13,7 +13,7 @@ import { mtimeMsOf, type Row } from '../core/entries.ts';
 import { isTemporary } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Folder } from '../service/folder.ts';
-import { type LocalHolders, entryStateOf } from './entry-state.ts';
+import { entryStateOf, type LocalHolders } from './entry-state.ts';
 
 /** The timeout of a tracker query when a folder can supply the listing alone, and so need not wait out an election. */
 const TRACKER_MS_MAX = 2_000;

@@ -1,5 +1,5 @@
 // Summarises the verdicts of a comparison. A directory that the group has under another name becomes one example.
-import type { FindingExample, ComparisonFinding } from '../../../codec/control/preview-api.ts';
+import type { ComparisonFinding, FindingExample } from '../../../codec/control/preview-api.ts';
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import type { FileVerdict } from './comparison.ts';
 

@@ -12,7 +12,8 @@ export class GroupHistory {
   /** Adds a page of history. All pages must be added before the first lookup. */
   add({ moves, paths }: PastPage): void {
     for (const { from, to } of moves) this.#moves.set(from, (this.#moves.get(from) ?? new Set<string>()).add(to));
-    for (const { path, marks: hashPrefixes } of paths) this.#hashPrefixes.set(path, [...(this.#hashPrefixes.get(path) ?? []), ...hashPrefixes]);
+    for (const { path, marks: hashPrefixes } of paths)
+      this.#hashPrefixes.set(path, [...(this.#hashPrefixes.get(path) ?? []), ...hashPrefixes]);
   }
 
   /** Returns the path itself, and the paths to which directory moves have taken it. */

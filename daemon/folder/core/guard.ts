@@ -1,5 +1,5 @@
-// The guard's decisions: which pending changes destroy a file of the group, when there are too many of them, and how `--undo` turns a local
-// change into something to fetch. It is pure; engine/round/guard.ts applies it.
+// The guard's decisions: which pending changes destroy a file of the group, when there are too many of them, and how
+// `--undo` turns a local change into something to fetch. It is pure; engine/round/guard.ts applies it.
 
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/control/folder-api.ts';
 import { ancestorsOf } from './ancestors.ts';
@@ -78,7 +78,8 @@ export function isDestructive(row: Row, { op }: Step, view: TreeView, isPublishe
   if (!hasContent(remote) || !['put', 'link', 'mkdir', 'remove'].includes(op)) return false;
   if (marks.confirmed === confirmationOf(row)) return false;
   if (local && !hasPublishedFile(row, isPublished)) return true;
-  // A rename that cannot be published as a move is still a rename, also if another file of the group has taken the old name.
+  // A rename that cannot be published as a move is still a rename, also if another file of the group has taken the old
+  // name.
   return !sameInode(row, view).some((other) => isSame(other.local, base!.local));
 }
 

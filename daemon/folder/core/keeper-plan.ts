@@ -1,17 +1,25 @@
-// Decides what a keeper fetches and what it evicts, from the group's contents, the local ones and the quota. It is pure. An eviction is
-// only a proposal: it needs fresh proof and goes through the trackers' log, so two keepers never drop the last copies together.
+// Decides what a keeper fetches and what it evicts, from the group's contents, the local ones and the quota. It is
+// pure. An eviction is only a proposal: it needs fresh proof and goes through the trackers' log, so two keepers never
+// drop the last copies together.
 //
 //   fetch:  current versions with the fewest copies ──▶ retired versions, newest first
 //   evict:  expired versions ──▶ retired versions, oldest first ──▶ current versions with the most copies
 //
 // A retired version is an earlier version of a file, or any version of a removed file.
-import type { Neighbours, TenantReport } from './shared-disk.ts';
-import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
-import { diskUsageOf, peakDiskUsageOf, type ContentSize } from './disk-usage.ts';
 
-/** A current version is evicted only while this many other keepers have it and are online: an offline one may never return. */
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
+import { type ContentSize, diskUsageOf, peakDiskUsageOf } from './disk-usage.ts';
+import type { Neighbours, TenantReport } from './shared-disk.ts';
+
+/**
+ * A current version is evicted only while this many other keepers have it and are online: an offline one may never
+ * return.
+ */
 export const OTHER_KEEPERS_MIN = 2;
-/** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
+/**
+ * Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them
+ * again.
+ */
 const RESERVE_FOR_NEW = 1 / 10;
 /**
  * Versions archived within this period take priority over other groups' current files, so that no group can erase
@@ -130,7 +138,9 @@ export function planKeep<C extends Content>(input: PlanInput<C>): KeeperPlan<C> 
   const retiredSourceless = wanted.length - current.length - retired.length;
   const plan = { fetch, evict, cancel: [...cancel, ...stopped], short: short.length, sourceless, retiredSourceless };
   if (!neighbours) return plan;
-  const spare = budget.evictable.filter(isSpare).map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: diskUsageOf(one) }));
+  const spare = budget.evictable
+    .filter(isSpare)
+    .map((one) => ({ retiredAtMs: one.retiredAtMs!, bytes: diskUsageOf(one) }));
   const ownBytes = budget.freeBytes + totalCost(budget.evictable) - deficitBytes;
   return { ...plan, share: { spare, isLacking, neededBytes: neededFor(short, ownBytes, neighbours.spareBytes) } };
 }

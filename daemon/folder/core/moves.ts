@@ -1,5 +1,5 @@
-// Recognises renames: on the disk by inode, in the group by entry id. A move is an optimisation that keeps history. When none is recognised,
-// the same change is reconciled as a creation and a removal, with the same resulting tree.
+// Recognises renames: on the disk by inode, in the group by entry id. A move is an optimisation that keeps history.
+// When none is recognised, the same change is reconciled as a creation and a removal, with the same resulting tree.
 
 import { isBelow } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants } from './ancestors.ts';
@@ -31,7 +31,8 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
   if (isWithdrawn(source) && (!remote || base.remote.id !== 0)) return { op: 'rebase', from: source.path };
   if (isRemovalUnconfirmed(source, view)) return rest('moving');
-  // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own hashes.
+  // Only the edited files of a removed bundle return. A purge of the bundle does not know the others by their own
+  // hashes.
   const isEditedBundle = base.local.kind === 'bundle' && local.kind === 'directory';
   if ((!remote || isBundleSupplanted(source)) && isEditedBundle && !row.marks.unverified)
     return { op: 'rebase', from: source.path };
@@ -199,7 +200,8 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   if (base.local.kind !== remote.kind || source.state === 'publishing') return null;
   if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
-  // A symlink's target may mean another place after a move. A keeper renames no local edit, and a directory may contain one.
+  // A symlink's target may mean another place after a move. A keeper renames no local edit, and a directory may contain
+  // one.
   if (remote.kind === 'link') return null;
   if (policy.mode === 'receive' && (remote.kind === 'directory' || !isSame(local, base.local))) return null;
   return { op: 'rename', from: source.path };

@@ -1,5 +1,5 @@
-// The reasons for which an archived file may be deleted, and the order in which an archive sheds its versions. It is pure, and
-// engine/archive/destroyer.ts is the only code that acts on a reason. docs/folder-rules.md has the table.
+// The reasons for which an archived file may be deleted, and the order in which an archive sheds its versions. It is
+// pure, and engine/archive/destroyer.ts is the only code that acts on a reason. docs/folder-rules.md has the table.
 
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import type { Lifetime } from '../../../codec/thinning.ts';
@@ -75,7 +75,8 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   if (file.isLinkEnded && retiredAtMs === null && !file.isPinned) return 'link ended';
   const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > VERSION_RETENTION_MS;
   if (retiredAtMs === null || file.isPinned) {
-    const isUnwanted = isOverLimit || (retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned)));
+    const isUnwanted =
+      isOverLimit || (retiredAtMs === null && (file.disposition === 'evicted' || (isOld && !file.isPinned)));
     return isUnwanted && file.isProven ? 'held elsewhere' : null;
   }
   if (isOld && !file.isKeptVersion) return 'expired';
@@ -96,7 +97,10 @@ export function isPurged(
 }
 
 /** Reports whether the group never received the content or has lost it. Limits and thinning spare such a content. */
-export function isUnreceived({ disposition, retiredAtMs }: Pick<ArchivedFacts, 'disposition' | 'retiredAtMs'>): boolean {
+export function isUnreceived({
+  disposition,
+  retiredAtMs,
+}: Pick<ArchivedFacts, 'disposition' | 'retiredAtMs'>): boolean {
   return disposition === 'unreceived' && retiredAtMs === 0;
 }
 
@@ -114,7 +118,12 @@ export function chooseThinned<T extends Lifetime & RetentionStatus>(versions: re
   const older = versions.toSorted((a, b) => a.untilMs - b.untilMs).slice(0, -LATEST_KEPT);
   const isKnown = ({ retiredAtMs }: T): number => Number(retiredAtMs !== 0);
   const lifetimeOf = ({ fromMs, untilMs }: T): number => untilMs - fromMs;
-  older.sort((a, b) => isKnown(a) - isKnown(b) || retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || lifetimeOf(a) - lifetimeOf(b));
+  older.sort(
+    (a, b) =>
+      isKnown(a) - isKnown(b) ||
+      retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) ||
+      lifetimeOf(a) - lifetimeOf(b),
+  );
   return older.slice(0, versions.length - VERSIONS_PER_FILE_MAX);
 }
 
@@ -125,7 +134,9 @@ export function chooseEvicted<T extends Lifetime & { readonly sizeBytes: number 
   nowMs: number,
 ): T[] {
   if (excessBytes <= 0) return [];
-  const ordered = [...versions].sort((a, b) => retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || a.untilMs - b.untilMs);
+  const ordered = [...versions].sort(
+    (a, b) => retentionPriorityOf(a, nowMs) - retentionPriorityOf(b, nowMs) || a.untilMs - b.untilMs,
+  );
   let left = excessBytes;
   return ordered.filter(({ sizeBytes }) => {
     if (left <= 0) return false;

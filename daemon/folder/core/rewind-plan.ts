@@ -35,12 +35,14 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
   const skipped = new Set(withVerdict('overridden'));
   const skip = (one: Difference): void => void (wanted.delete(one) && skipped.add(one));
 
-  // A renamed file stays as it is if its earlier content is lost, or if somebody else has changed it under the new name.
+  // A renamed file stays as it is if its earlier content is lost, or if somebody else has changed it under the new
+  // name.
   const lostIds = new Set(withVerdict('unavailable').map(({ before }) => before!.id));
   const keptIds = new Set(
     withVerdict('overridden', 'others').flatMap(({ now }) => (now?.kind === 'file' ? now.id : [])),
   );
-  // So does a directory in the place of a lost content, which may be all that is left of a bundle. What was moved into it moves back.
+  // So does a directory in the place of a lost content, which may be all that is left of a bundle. What was moved into
+  // it moves back.
   const returningIds = new Set([...wanted].map(({ before }) => before?.id));
   const replacesLost = (one: Difference): boolean =>
     lostIds.has(one.now!.id) ||

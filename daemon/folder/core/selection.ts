@@ -8,7 +8,10 @@ import type { Marks, Row, TreeView } from './entries.ts';
 export type StoredSelection = Selection & {
   /** The paths of `skip` that `mt free` added for single files. Each is removed when its file is deleted. */
   readonly freed?: readonly string[];
-  /** The freed files that a restore has taken from the group. Each is freed again if the next entry at its path has its content. */
+  /**
+   * The freed files that a restore has taken from the group. Each is freed again if the next entry at its path has its
+   * content.
+   */
   readonly awaited?: readonly { readonly path: string; readonly content: string }[];
 };
 

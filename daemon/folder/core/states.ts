@@ -8,11 +8,13 @@
 //   publishing ──▶ waiting, problem         a refused commit
 //   leaving ──▶ problem                     no proof, or the file is in use
 //
-// Rows in `removing` run after all others, children first. Each of their files is still checked, archived and hashed, because a write
-// through mmap may leave its stamp unchanged.
+// Rows in `removing` run after all others, children first. Each of their files is still checked, archived and hashed,
+// because a write through mmap may leave its stamp unchanged.
 
 export type RowState =
-  /** To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed. */
+  /**
+   * To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed.
+   */
   | 'dirty'
   | 'removing'
   /** A step is under way. */
@@ -23,8 +25,8 @@ export type RowState =
   /** The entry is to be evicted, once other daemons have confirmed their copies. */
   | 'leaving'
   /**
-   * Reconciled again after the scanner (`unsettled`) or any other row has made progress. `unsettled` rows include those that wait for the
-   * end of a full scan. `moving`: for the source of a move.
+   * Reconciled again after the scanner (`unsettled`) or any other row has made progress. `unsettled` rows include those
+   * that wait for the end of a full scan. `moving`: for the source of a move.
    */
   | 'unsettled'
   | 'waiting'

@@ -1,8 +1,9 @@
-// The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and through no symlink.
+// The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and
+// through no symlink.
 //
-// System calls are synchronous, and the engine yields every 15 ms: for a small file, a round trip through Node's thread pool costs more
-// than the call. That also keeps a precondition and its step in one turn of the event loop. Flushes and the hashing of large files run in
-// the background.
+// System calls are synchronous, and the engine yields every 15 ms: for a small file, a round trip through Node's thread
+// pool costs more than the call. That also keeps a precondition and its step in one turn of the event loop. Flushes and
+// the hashing of large files run in the background.
 
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -36,7 +37,7 @@ import { otherSyncAt } from '../../../codec/system/files/other-syncs.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { serverReserveAt } from '../../../codec/system/network/own-server.ts';
 import { isLeaseRefused, listWriters, type WriterSearch } from '../../../codec/system/process/writers.ts';
-import { PathResolver, DirectoryHandle, type DirectoryIdentity } from '../../base/system/directory-handle.ts';
+import { DirectoryHandle, type DirectoryIdentity, PathResolver } from '../../base/system/directory-handle.ts';
 import { isDiskFull, isUnknownError } from '../../base/system/disk-error.ts';
 import { isOnLocalFileSystem, mayRenumberInodes } from '../../base/system/local-disks.ts';
 import { mayBePlantedHardLink, plantedHardLinkError } from '../../base/system/other-users.ts';
@@ -230,7 +231,8 @@ export class RealDisk implements Disk {
     const above = fs.statSync(handles.first.directory(parentOf(path)), { bigint: true });
     if (!stats || (stats.dev === above.dev && !handles.mounts.has(`${this.root}/${path}`))) return '';
     this.hasMounts = true;
-    // Device numbers change between boots. A volume's root keeps its inode, and on most file systems its birth time, which some fake.
+    // Device numbers change between boots. A volume's root keeps its inode, and on most file systems its birth time,
+    // which some fake.
     const hasBirth = stats.birthtimeNs !== stats.ctimeNs || this.#hasRealBirths();
     return `${stats.ino}:${hasBirth ? stats.birthtimeNs : 0}`;
   }
@@ -533,7 +535,13 @@ export class RealDisk implements Disk {
       throw new RootChanged('the root has changed');
     }
     const at = pathThroughFd(fd, root!.path);
-    this.#handles = { fd, first: new PathResolver(at), second: new PathResolver(at), mounts: null, newModes: new Map() };
+    this.#handles = {
+      fd,
+      first: new PathResolver(at),
+      second: new PathResolver(at),
+      mounts: null,
+      newModes: new Map(),
+    };
     // The caller might not release the handles before it awaits.
     setImmediate(() => this.release());
     return this.#handles;
@@ -574,7 +582,11 @@ export class RealDisk implements Disk {
     }
   }
 
-  /** Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a private file. @returns its size. */
+  /**
+   * Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a
+   * private file.
+   * @returns its size.
+   */
   #requireOwn(path: string, fd: number): number {
     const stats = fs.fstatSync(fd, { bigint: true });
     if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });

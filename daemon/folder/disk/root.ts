@@ -9,7 +9,7 @@ import { join } from '../../../codec/group-path.ts';
 import { isPrivacyRefusal } from '../../../codec/system/base/errno.ts';
 import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
 import { DirectoryHandle, type DirectoryIdentity } from '../../base/system/directory-handle.ts';
-import { rethrowAsFileError, fileError, isUnknownError } from '../../base/system/disk-error.ts';
+import { fileError, isUnknownError, rethrowAsFileError } from '../../base/system/disk-error.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';

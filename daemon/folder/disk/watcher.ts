@@ -8,7 +8,10 @@ import { HAS_RECURSIVE_WATCH } from '../../../codec/system/files/folders.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 
-/** inotify queues 16,384 events for the whole process, and Node does not report an overflow. Half of that in one read counts as one. */
+/**
+ * inotify queues 16,384 events for the whole process, and Node does not report an overflow. Half of that in one read
+ * counts as one.
+ */
 const BURST_EVENTS = 8_000;
 
 /** Receives a file system event. @param isDeep everything below the path may have changed too. */
@@ -65,7 +68,8 @@ export class Watcher {
    */
   skipCreation(path: string): void {
     if (!this.#watchers.has(parentOf(path))) return;
-    // The event loop reads the queue between two immediates. If the watch is of a replaced directory, no event has come by then.
+    // The event loop reads the queue between two immediates. If the watch is of a replaced directory, no event has come
+    // by then.
     if (this.#created.size === 0) setImmediate(() => setImmediate(() => this.#created.clear()));
     this.#created.add(path);
   }

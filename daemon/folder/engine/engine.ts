@@ -1,12 +1,15 @@
-// The engine of one folder, in all three modes. This class is its boundary: only the engine changes the folder's files and rows, and
-// everything else sends it commands or reads its `view`. It has no socket and no clock of its own, so the simulator runs it unchanged.
+// The engine of one folder, in all three modes. This class is its boundary: only the engine changes the folder's files
+// and rows, and everything else sends it commands or reads its `view`. It has no socket and no clock of its own, so the
+// simulator runs it unchanged.
 //
 //   watcher ──▶ scanner ──▶ local ─┐                 ┌─▶ executor ──▶ disk, archive ◀── staging ◀── fetcher ◀── peers
 //                           base ──┼─▶ reconcile() ──┤
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
 
 import { isDeepStrictEqual } from 'node:util';
+import type { GuardHold, WaitingEntry } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
+import type { CopyClaim } from '../../storage/local-content/holder.ts';
 import { isOsMetadata, isSame, type Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
@@ -14,26 +17,24 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { LinkCopier } from './archive/link-copies.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
-import { markCorrupt, allowEviction, shareDirectory } from './commands/marks.ts';
+import { allowEviction, markCorrupt, shareDirectory } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
 import type { Progress } from './database/progress.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { inherit } from './private/inherit.ts';
+import { buildParts, type Deps } from './round/deps.ts';
 import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
-import { buildParts, type Deps } from './round/deps.ts';
+import { NotificationPacer } from './round/notifications.ts';
 import { TaskQueue } from './round/task-queue.ts';
 import { type FolderStatus, folderStatusOf } from './status.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
 import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
-import type { GuardHold, WaitingEntry } from '../../../codec/control/folder-api.ts';
-import type { CopyClaim } from '../../storage/local-content/holder.ts';
-import { LinkCopier } from './archive/link-copies.ts';
-import { NotificationPacer } from './round/notifications.ts';
 
 export { checkDatabase } from './database/folder-db.ts';
 export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
@@ -229,7 +230,8 @@ export class Engine {
 
   /**
    * Scans the whole folder, and retries everything that has failed.
-   * @returns the count of full scans before: a scan that is running may have passed a change already, so the next one counts.
+   * @returns the count of full scans before: a scan that is running may have passed a change already, so the next one
+   * counts.
    */
   rescan(): Promise<number> {
     return this.#tasks.change(() => {
@@ -251,8 +253,8 @@ export class Engine {
   }
 
   /**
-   * Until the result is disposed, the files at and below a path are published also while a program has them open. A script that waits for
-   * the folder may be writing its own log there.
+   * Until the result is disposed, the files at and below a path are published also while a program has them open. A
+   * script that waits for the folder may be writing its own log there.
    */
   publishOpenFiles(path: string): Disposable {
     return this.#space.inUse.markAwaited(path);

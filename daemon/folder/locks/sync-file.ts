@@ -35,7 +35,8 @@ export async function syncFile(
     const isUnedited = local?.kind !== 'unsettled' && local?.content === base?.local.content;
     if (isUnedited && (goal === 'published' || (local && local.content === remote?.content))) return local !== null;
     if (engine.record.isPaused) throw new MtError('NEEDS_ATTENTION', 'the folder is paused', details);
-    if (state === 'problem' && needsPerson(problem!)) throw new MtError('NEEDS_ATTENTION', pickReason(problem!), details);
+    if (state === 'problem' && needsPerson(problem!))
+      throw new MtError('NEEDS_ATTENTION', pickReason(problem!), details);
   }
 }
 

@@ -56,8 +56,10 @@ export interface FlushListener {
 export interface Disk {
   /** Absolute, without symlinks. */
   readonly root: string;
-  /** `exact`: events report every change. `lossy`: they may drop some. `coarse`: a part of the folder may have none. `none`: only scans
-   * find changes. */
+  /**
+   * `exact`: events report every change. `lossy`: they may drop some. `coarse`: a part of the folder may have none.
+   * `none`: only scans find changes.
+   */
   readonly events: 'exact' | 'lossy' | 'coarse' | 'none';
   /** The kernel has refused a watch. */
   readonly isAtWatchLimit: boolean;
@@ -71,7 +73,10 @@ export interface Disk {
   isBelowGitRoot?(): boolean;
   /** Opens the root. Later calls throw RootChanged if another directory takes its place. @throws MtError */
   open(): Promise<void>;
-  /** Closes all handles, which would keep a volume busy or lead into a directory that was moved. The next call opens them again. */
+  /**
+   * Closes all handles, which would keep a volume busy or lead into a directory that was moved. The next call opens
+   * them again.
+   */
   release(): void;
 
   /** Returns an entry's metadata, or null if nothing is there. */
@@ -116,8 +121,9 @@ export interface Disk {
   /** Sets a file's permission bits. Windows takes only whether it is writable. */
   setMode(path: string, mode: number): void;
   /**
-   * Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there, and the default ACL of
-   * that directory. It may get another inode. @param isUpdate it keeps its mode.
+   * Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there,
+   * and the default ACL of that directory. It may get another inode.
+   * @param isUpdate it keeps its mode.
    */
   inheritAccess(staged: string, path: string, isUpdate: boolean): void;
   /** Removes other users' access to a directory, as far as the disk supports that. */
@@ -138,7 +144,9 @@ export interface Disk {
   removeDirectory(path: string): void;
   removeTree(path: string): void;
 
-  /** Makes the content of these files and the entries of these directories durable. Paths that have gone are skipped. */
+  /**
+   * Makes the content of these files and the entries of these directories durable. Paths that have gone are skipped.
+   */
   flush(files: Iterable<string>, directories: Iterable<string>, listener?: FlushListener): Promise<void>;
   /** Creates or overwrites a short file in place, durably. */
   overwrite(path: string, bytes: Uint8Array): Promise<void>;

@@ -1,5 +1,6 @@
-// Restores what was deleted at or below a path, for `mt restore_file` of a directory and for the page's Trash. The trackers know by entry id
-// what was deleted and what only moved, and each entry comes back through the same reverts as in a rewind.
+// Restores what was deleted at or below a path, for `mt restore_file` of a directory and for the page's Trash. The
+// trackers know by entry id what was deleted and what only moved, and each entry comes back through the same reverts as
+// in a rewind.
 
 import { withCause } from '../../../codec/causes/causes.ts';
 import { isMtError, MtError, withCommand } from '../../../codec/errors.ts';

@@ -1,4 +1,5 @@
-// Sends reverts to the trackers in batches. A rewind and a restore from the trash both change the group's tree this way.
+// Sends reverts to the trackers in batches. A rewind and a restore from the trash both change the group's tree this
+// way.
 import { REVERTS_MAX, type Revert } from '../../../codec/tracker/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../../codec/tracker/tree-rpc.ts';
 

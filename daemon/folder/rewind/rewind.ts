@@ -1,5 +1,5 @@
-// Runs a rewind: reads the differences, plans, and sends the reverts in batches. It touches no disk, since folders follow the group's tree.
-// It keeps no state either: a second run finds the differences that are left.
+// Runs a rewind: reads the differences, plans, and sends the reverts in batches. It touches no disk, since folders
+// follow the group's tree. It keeps no state either: a second run finds the differences that are left.
 
 import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
@@ -9,7 +9,10 @@ import { directoryMovesOf, type PlannedRevert, planRewind, type RewindPlan, reve
 import { type Reverter, sendReverts } from './reverts.ts';
 
 const EXAMPLES_MAX = 1_000;
-/** Each round moves one level of nested directories back, and lists the differences again. What is left moves file by file. */
+/**
+ * Each round moves one level of nested directories back, and lists the differences again. What is left moves file by
+ * file.
+ */
 const MOVE_ROUNDS_MAX = 4;
 
 export interface RewindRequest {

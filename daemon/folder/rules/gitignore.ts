@@ -1,4 +1,5 @@
-// The rules of a folder's `.gitignore` files. As in git, each applies below its own directory, and a deeper file overrides a higher one.
+// The rules of a folder's `.gitignore` files. As in git, each applies below its own directory, and a deeper file
+// overrides a higher one.
 
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { join, parentOf } from '../../../codec/group-path.ts';
@@ -30,12 +31,15 @@ const FLAW_LINE = '#flaw ';
 const IGNORE_CASE_LINE = '#ignore case';
 const LINE_FEED = 0x0a;
 /**
- * A single-byte line feed that becomes the high byte of a UTF-16 unit gives a Gurmukhi or Gujarati letter. In real names, such a letter
- * follows no other script and does not stand alone.
+ * A single-byte line feed that becomes the high byte of a UTF-16 unit gives a Gurmukhi or Gujarati letter. In real
+ * names, such a letter follows no other script and does not stand alone.
  */
 const STRAY_LETTER =
   /[\u0b00-\u1fff\u2020-\uffff][\u0a00-\u0aff]|(?<![\u0a01-\u0aff])[\u0a00-\u0aff](?![\u0a01-\u0aff])/;
-/** In the bytes of a UTF-16 file, a single-byte line break of Windows, or such a last line. A few Chinese names look like the latter, and need a line break. */
+/**
+ * In the bytes of a UTF-16 file, a single-byte line break of Windows, or such a last line. A few Chinese names look
+ * like the latter, and need a line break.
+ */
 const NARROW_LINE = /\r\n|\n\0?[ -~]{3,}$/;
 
 /**

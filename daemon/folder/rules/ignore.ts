@@ -1,5 +1,5 @@
-// Ignore rules: the fixed ones, the defaults, those of .gitignore files, the group's and this computer's. docs/folder-rules.md says which
-// overrides which.
+// Ignore rules: the fixed ones, the defaults, those of .gitignore files, the group's and this computer's.
+// docs/folder-rules.md says which overrides which.
 import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { isBelow, leafName } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
@@ -24,7 +24,10 @@ const FIXED = [
   MESSAGES.outsideSymlinkRule,
   MESSAGES.specialRule,
 ];
-/** Matches the fixed names under every spelling that some disk takes for them: other case, trailing dots, NTFS short names. */
+/**
+ * Matches the fixed names under every spelling that some disk takes for them: other case, trailing dots, NTFS short
+ * names.
+ */
 const FIXED_NAME = /(?:^|\/)(?:(\.git|git~\d)|(\.mt-kept|mt-kep~\d)|\.mt-tmp-[^/]*)[. ]*(?::[^/]*)?(?:\/|$)/iu;
 /** HFS+ skips these code points when it compares names. */
 const INVISIBLE = /[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]/g;
@@ -73,7 +76,10 @@ export interface RuleSources {
 
 /** A rule that matches a path. The source decides who can lift it. */
 export interface RuleMatch {
-  /** `group` includes the default for hidden files. `built-in`: a folder's boundary, or a default for temporary and system files. */
+  /**
+   * `group` includes the default for hidden files. `built-in`: a folder's boundary, or a default for temporary and
+   * system files.
+   */
   readonly source: 'local' | 'group' | 'gitignore' | 'built-in' | 'symlink';
   readonly rule: string;
 }

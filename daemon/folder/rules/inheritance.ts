@@ -1,5 +1,5 @@
-// What a folder takes over from this computer's other folders of its group when it starts in a directory, so that starting one never
-// publishes what was ignored here.
+// What a folder takes over from this computer's other folders of its group when it starts in a directory, so that
+// starting one never publishes what was ignored here.
 
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { type KeptRules, keepLostRules, mergeKeptRules } from './kept-rules.ts';

@@ -1,5 +1,6 @@
-// The rules that a folder keeps when the trackers go back in time, so that a restore never narrows what it ignores. They count as this
-// computer's rules. Each restore adds one list, whose `!` lines override only the lines of that list.
+// The rules that a folder keeps when the trackers go back in time, so that a restore never narrows what it ignores.
+// They count as this computer's rules. Each restore adds one list, whose `!` lines override only the lines of that
+// list.
 
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';

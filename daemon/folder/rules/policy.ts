@@ -63,10 +63,11 @@ export function policyOf(
     isSelected: selects,
     want: (row) => (isWanted(row) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
     isReader,
-    reportsUnlisted: (path) => settings.isStore === true && !isJunkName(lastName(path), false),
+    reportsUnlisted: (path) => settings.isStore === true && !isJunkName(leafName(path), false),
     lockedBy,
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
-    // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
+    // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete
+    // them for everybody.
     mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
     nameProblem: (path) => (isRefusedName(leafName(path)) ? because('windows_name') : null),
   };

@@ -34,7 +34,10 @@ export interface FolderRecord {
   readonly keep: KeepOptions;
   /** Set until its files have arrived at `path`. `later`: the targets of moves that did not finish, emptied next. */
   readonly movingFrom: (MoveSource & { readonly later?: readonly MoveSource[] }) | null;
-  /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
+  /**
+   * A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves
+   * the root.
+   */
   readonly isUpgraded?: boolean;
   /** A top folder has chosen the folder's directory, and the user has not named another one. */
   readonly isArrived?: boolean;

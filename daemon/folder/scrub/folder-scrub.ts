@@ -1,5 +1,5 @@
-// The scrub of folders: goes through their files in passes. A folder stores only the cursor of its pass, so nothing here grows with the
-// number of files.
+// The scrub of folders: goes through their files in passes. A folder stores only the cursor of its pass, so nothing
+// here grows with the number of files.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LRUCache } from 'lru-cache';
@@ -7,14 +7,14 @@ import type { Logger } from 'pino';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Throttle, PieceChecker } from '../../transfers/shares/integrity/check-pieces.ts';
+import type { PieceChecker, Throttle } from '../../transfers/shares/integrity/check-pieces.ts';
 import { isDue, type ScrubSettings } from '../../transfers/shares/integrity/scrub-plan.ts';
 import {
   CURSOR_MS,
   type DamageCounters,
   type DueFile,
-  type ScrubResult,
   type ScrubCall,
+  type ScrubResult,
   type ScrubSource,
   type ScrubStatus,
 } from '../../transfers/shares/integrity/scrubber.ts';

@@ -1,8 +1,8 @@
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { PieceFile } from '../../storage/disk/piece-file.ts';
-import { type PieceChecker, hashSourceOf } from '../../transfers/shares/integrity/check-pieces.ts';
-import type { ScrubResult, ScrubCall } from '../../transfers/shares/integrity/scrubber.ts';
+import { hashSourceOf, type PieceChecker } from '../../transfers/shares/integrity/check-pieces.ts';
+import type { ScrubCall, ScrubResult } from '../../transfers/shares/integrity/scrubber.ts';
 import type { Row } from '../core/entries.ts';
 import { errnoOf } from '../ports/disk.ts';
 import { type FolderFile, versionOf, withManifest } from '../service/files.ts';

@@ -60,7 +60,10 @@ export async function availableBytesAt(path: string): Promise<number | null> {
   const free = freeBytes(stats);
   if (free === null) return null;
   const capacityBytes = freeBytes({ ...stats, bavail: stats.blocks })!;
-  return Math.max(0, Math.floor(free - diskReserveOf(capacityBytes) - serverReserveAt(path, capacityBytes, process.env)));
+  return Math.max(
+    0,
+    Math.floor(free - diskReserveOf(capacityBytes) - serverReserveAt(path, capacityBytes, process.env)),
+  );
 }
 
 /**

@@ -1,6 +1,6 @@
 // `mt ls <group> <path>`: one directory with the trackers' totals and copies, and what this computer has of each entry.
 
-import { type FileTree, type ListCursor, directoryPages, type TreeNode } from '../../../codec/content/file-tree.ts';
+import { directoryPages, type FileTree, type ListCursor, type TreeNode } from '../../../codec/content/file-tree.ts';
 import type { SizeRow } from '../../../codec/control/space-api.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../../codec/group-path.ts';

@@ -10,7 +10,7 @@ import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import { isErrno } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
-import { FirstSyncPredictor, type GroupEntry, type FileVerdict } from '../core/comparison.ts';
+import { type FileVerdict, FirstSyncPredictor, type GroupEntry } from '../core/comparison.ts';
 import { findingsOf } from '../core/findings.ts';
 import { GroupHistory } from '../core/group-history.ts';
 import { type Disk, RootChanged } from '../ports/disk.ts';
@@ -52,7 +52,8 @@ export async function compareFiles(
   let isExact = past !== null || entries.size === 0;
   let yieldedAtMs = performance.now();
   let reportedAtMs = yieldedAtMs;
-  // Small files first, so that one video does not use up the time. Among those, the ones that may reveal a renamed directory.
+  // Small files first, so that one video does not use up the time. Among those, the ones that may reveal a renamed
+  // directory.
   const rankOf = ({ path, size }: FoundFile): number =>
     size > SMALL_FILE_BYTES_MAX ? size : Number(entries.get(path)?.size === size);
   for (const found of files.toSorted((a, b) => rankOf(a) - rankOf(b))) {

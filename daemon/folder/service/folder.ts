@@ -138,7 +138,8 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
       const isKnown = (client.connection?.version ?? 0) >= PROTOCOL_SINCE.stepPublisher;
       const steps = isKnown ? commit.steps : stepsBeforeRules5(commit.steps);
       // Without a connection `replaced` is included: a refused commit is repeated, and a dropped report is lost.
-      const isSupported = replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
+      const isSupported =
+        replaced && (client.connection?.version ?? PROTOCOL_SINCE.liveLinks) >= PROTOCOL_SINCE.liveLinks;
       return client.command('commit', { group_id, ...commit, steps, ...(isSupported && { replaced }) }, call);
     },
     checkFolder: async (id) => {

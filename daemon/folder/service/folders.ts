@@ -1,4 +1,5 @@
-// The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands that change them.
+// The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands
+// that change them.
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync, statSync } from 'node:fs';
@@ -322,7 +323,7 @@ export class Folders implements FolderPort {
       record,
       nested: nestedIn(record, records),
       data: this.dataIn(record.path),
-      isStore: this.#parts.isStore(),
+      isStore: this.#deps.isStore(),
     };
   }
 

@@ -341,7 +341,10 @@ export class Modes {
     }
   }
 
-  /** Starts a folder in a directory, or changes the one that is there. @param moved the folder that is to be there from now on. */
+  /**
+   * Starts a folder in a directory, or changes the one that is there.
+   * @param moved the folder that is to be there from now on.
+   */
   async #place(
     groupId: string,
     group: GroupSettings,
@@ -447,7 +450,9 @@ export class Modes {
   }
 }
 
-/** Lists every directory apart from `to` that still has files of the folder, so that a move also finishes earlier ones. */
+/**
+ * Lists every directory apart from `to` that still has files of the folder, so that a move also finishes earlier ones.
+ */
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));

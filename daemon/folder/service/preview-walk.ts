@@ -19,7 +19,10 @@ import { resolveNames } from '../rules/spellings.ts';
 export const ENTRIES_MAX = 200_000;
 /** Files between two yields to the event loop: a few ms of synchronous calls. */
 const FILES_PER_TURN = 256;
-/** The size of an SQLite file is a multiple of this, so few files must be opened to rule out a backup with the cluster key. */
+/**
+ * The size of an SQLite file is a multiple of this, so few files must be opened to rule out a backup with the cluster
+ * key.
+ */
 const SQLITE_PAGE_BYTES_MIN = 512;
 
 export interface Entry {

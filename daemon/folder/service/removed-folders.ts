@@ -1,8 +1,8 @@
-// Stores what removed folders ignored until another folder has inherited it. The command that removes them may fail or be killed before
-// it starts one, and it starts only one.
+// Stores what removed folders ignored until another folder has inherited it. The command that removes them may fail or
+// be killed before it starts one, and it starts only one.
 
-import { type Setting, SettingsTable } from '../../storage/database/settings-table.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
+import { type Setting, SettingsTable } from '../../storage/database/settings-table.ts';
 import type { InheritanceSource } from '../rules/inheritance.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 

@@ -6,7 +6,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { NamedFolderFiles } from '../../network/flow/folder-ports.ts';
 import type { ServableShare } from '../../storage/database/share-table.ts';
-import type { CopyClaim, ContentKey, Holder, LocalCopy, CopyPurpose } from '../../storage/local-content/holder.ts';
+import type { ContentKey, CopyClaim, CopyPurpose, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
 import { diskPathWithin } from '../disk/root.ts';
 import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';

@@ -1,4 +1,5 @@
-// Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from there.
+// Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from
+// there.
 
 import { writeFileSync } from 'node:fs';
 import { chmod, cp, lstat, mkdir, readdir, rename, rm, utimes } from 'node:fs/promises';

@@ -1,5 +1,5 @@
-// `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Each file is an ordinary download, so a second run
-// fetches only what is missing or newer, and never replaces an edited file without --force.
+// `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Each file is an ordinary
+// download, so a second run fetches only what is missing or newer, and never replaces an edited file without --force.
 
 import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -10,7 +10,13 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { Params, Result } from '../../../codec/wire/rpc.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
-import { destinationExistsError, makeDirectory, type SubtreeEntry, screenEntries, writeSubtree } from './write-subtree.ts';
+import {
+  destinationExistsError,
+  makeDirectory,
+  type SubtreeEntry,
+  screenEntries,
+  writeSubtree,
+} from './write-subtree.ts';
 
 type Request = Params<ControlApi, 'download_subdirectory'>;
 type Fetched = NonNullable<Result<ControlApi, 'download_subdirectory'>['fetched']>;
@@ -46,7 +52,9 @@ export async function downloadSubdirectory(
   ports: SubdirectoryPorts,
 ): Promise<Fetched> {
   const { group_id, path } = request;
-  const { allowed, refusals } = screenEntries(below.map((entry) => ({ ...entry, path: entry.path.slice(path.length + 1) })));
+  const { allowed, refusals } = screenEntries(
+    below.map((entry) => ({ ...entry, path: entry.path.slice(path.length + 1) })),
+  );
   const isEarlierCopy = (directory: string): boolean =>
     allowed.some((entry) => ports.copyOf(nameOf(request, entry)).path === join(directory, entry.path));
   const root = await makeRoot(request, isEarlierCopy);
@@ -103,7 +111,8 @@ async function downloadFiles(
     const current = copy.isOutdated ? undefined : copy.path;
     if (force || !found || current !== destination) {
       // A download would put the file inside a directory, or inside the target of a symlink.
-      if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink())) throw destinationExistsError(destination);
+      if (found && (file.kind === 'file' ? !found.isFile() : found.isSymbolicLink()))
+        throw destinationExistsError(destination);
       // Without `force` a download refuses a file that the daemon has in another place.
       const isElsewhere = !found && current !== undefined;
       const params = { group_id, file_name, destination, force: force || isElsewhere, detach, peer };

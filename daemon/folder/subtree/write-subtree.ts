@@ -1,5 +1,5 @@
-// Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so this file decides what
-// may be written, and in which order. Its callers only supply the files' contents.
+// Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so
+// this file decides what may be written, and in which order. Its callers only supply the files' contents.
 
 import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -51,7 +51,10 @@ function refusalOf(
 
 export interface SubtreeWriter<T> {
   readonly root: string;
-  /** The root was empty, so a name that exists is a twin on a disk that ignores case. Otherwise it is left from an earlier run. */
+  /**
+   * The root was empty, so a name that exists is a twin on a disk that ignores case. Otherwise it is left from an
+   * earlier run.
+   */
   readonly isNew: boolean;
   /** Puts the files and bundles at their paths, and follows no symlink there. @returns those that it has written. */
   fetch(files: readonly T[]): Promise<readonly T[]>;

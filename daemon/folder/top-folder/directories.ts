@@ -1,4 +1,5 @@
-// The entries of a top folder on the real file system: makes a group's directory, and finds the store's and the loose ones.
+// The entries of a top folder on the real file system: makes a group's directory, and finds the store's and the loose
+// ones.
 
 import { readdirSync } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
@@ -26,7 +27,10 @@ export async function makeGroupDirectory(
   mode: number,
 ): Promise<string> {
   const reserved = roots.filter((root) => dirname(root) === top).map((root) => basename(root));
-  const path = join(top, safeDirectoryName(wanted, [...(await readdir(top).catch(rethrowAsFileError(top))), ...reserved]));
+  const path = join(
+    top,
+    safeDirectoryName(wanted, [...(await readdir(top).catch(rethrowAsFileError(top))), ...reserved]),
+  );
   await mkdir(path, mode).catch(rethrowAsFileError(path));
   await syncDirectory(top).catch(rethrowAsFileError(top));
   return path;

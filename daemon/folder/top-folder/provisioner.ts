@@ -1,23 +1,29 @@
-// Compares an account's groups with this computer's folders once, and carries out what folder/core/arrival.ts decides about each.
+// Compares an account's groups with this computer's folders once, and carries out what folder/core/arrival.ts decides
+// about each.
 
 import { existsSync, lstatSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { hasTopMarker, storedTagOf, tagStoredDirectory, untagStoredDirectory } from '../../../codec/system/files/top-folder.ts';
+import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
+import {
+  hasTopMarker,
+  storedTagOf,
+  tagStoredDirectory,
+  untagStoredDirectory,
+} from '../../../codec/system/files/top-folder.ts';
 import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
+import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
 import { decideProvisioning, type ProvisioningFacts } from '../core/arrival.ts';
 import { hasMarker } from '../disk/root.ts';
+import { availableBytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 import type { Modes } from '../service/modes.ts';
 import { makeGroupDirectory, type TaggedDirectory, taggedDirectories } from './directories.ts';
-import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
-import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
-import { availableBytesAt } from '../selective-sync/fit.ts';
 
 /** Other users of the server must not read what it stores. */
 const STORED_MODE = 0o700;

@@ -5,7 +5,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import { hasMarker } from '../disk/root.ts';
 import { moveSourcesOf } from '../rules/settings.ts';
-import { bytesAt, roomAt } from '../selective-sync/fit.ts';
+import { availableBytesAt, bytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import { taggedDirectories } from './directories.ts';
 
@@ -26,7 +26,7 @@ export async function requireRoomForStore(folders: readonly Folder[], top: strin
     for (const path of new Set([...sources.filter(isOnDisk), ...copies])) bytes -= await bytesAt(path, {});
     neededBytes += Math.max(0, bytes);
   }
-  const roomBytes = await roomAt(top);
+  const roomBytes = await availableBytesAt(top);
   if (roomBytes === null || neededBytes <= roomBytes) return;
   throw new MtError(
     'DISK_FULL',

@@ -1,6 +1,7 @@
 // The top folder of the user who is logged in: stores where it is, and provisions folders whenever the user's groups
 // change. The server's store is a daemon with a top folder.
 
+import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { ASK_ABOVE_DEFAULT, type TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
@@ -10,11 +11,16 @@ import { hasTopMarker, markTopFolder, requireTopFolderLocation } from '../../../
 import { fileError } from '../../base/system/disk-error.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
-import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
-import { type Account, Provisioner, type TopSetting, type ProvisioningResult, type ProvisionerDeps } from './provisioner.ts';
-import { requireRoomForStore } from './store-room.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
-import * as fastq from 'fastq';
+import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
+import {
+  type Account,
+  Provisioner,
+  type ProvisionerDeps,
+  type ProvisioningResult,
+  type TopSetting,
+} from './provisioner.ts';
+import { requireRoomForStore } from './store-room.ts';
 
 /** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;

@@ -1,5 +1,5 @@
-// Members' logins. Each is a session at the trackers, bound to a key that is derived from its cookie and the gateway's own key. So the
-// gateway stores no session, a stolen data directory has none, and a cookie is useless anywhere else.
+// Members' logins. Each is a session at the trackers, bound to a key that is derived from its cookie and the gateway's
+// own key. So the gateway stores no session, a stolen data directory has none, and a cookie is useless anywhere else.
 //
 //   cookie = nonce . session token . user . MAC          key = Ed25519(HMAC(nonce))
 import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -13,7 +13,7 @@ import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
 import { TrackerClient, type TrackerClientOptions } from '../../network/trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';
-import { PasswordCheckCache, PASSWORD_CALL_OPTIONS } from './passwords.ts';
+import { PASSWORD_CALL_OPTIONS, PasswordCheckCache } from './passwords.ts';
 import { Pool } from './pool.ts';
 
 /** The maximum number of active sessions. Each has a connection to a tracker. */

@@ -1,8 +1,16 @@
-// An ACME client (RFC 8555) for one name and the TLS-ALPN-01 challenge (RFC 8737). One instance makes one attempt; renewer.ts decides when.
+// An ACME client (RFC 8555) for one name and the TLS-ALPN-01 challenge (RFC 8737). One instance makes one attempt;
+// renewer.ts decides when.
 import { createPublicKey, hash, type KeyObject, sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
-import { AcmeError, type AcmeResponse, parseResponse, problemSchema, refusalError, sendAcmeRequest } from './transport.ts';
+import {
+  AcmeError,
+  type AcmeResponse,
+  parseResponse,
+  problemSchema,
+  refusalError,
+  sendAcmeRequest,
+} from './transport.ts';
 
 /**
  * The maximum number of tries on `badNonce`. A CA may refuse any nonce, and its refusal carries the next one (RFC 8555
@@ -79,7 +87,8 @@ export class AcmeClient {
     const answer = await client.#post(client.#directory.newAccount, { termsOfServiceAgreed: true, ...contact });
     client.#accountUrl = locationOf(answer);
     // §7.3.1: for an account that exists, the CA ignores the request's fields.
-    const isOutdated = answer.status === 200 && !parseResponse(accountSchema, answer).contact.includes(`mailto:${email}`);
+    const isOutdated =
+      answer.status === 200 && !parseResponse(accountSchema, answer).contact.includes(`mailto:${email}`);
     if (email !== null && isOutdated) await client.#post(client.#accountUrl, contact);
     return client;
   }
@@ -128,7 +137,9 @@ export class AcmeClient {
     if (challenge.status === 'pending') await this.#post(challenge.url, {});
     const after = await this.#poll(url, authorizationSchema, 'pending');
     if (after.status === 'valid') return;
-    const { message, type } = refusalError(challengeOf(after)?.error ?? { detail: `the authorization is ${after.status}` });
+    const { message, type } = refusalError(
+      challengeOf(after)?.error ?? { detail: `the authorization is ${after.status}` },
+    );
     throw new AcmeError('challenge', message, { type });
   }
 

@@ -1,4 +1,5 @@
-// Chooses the gateway's port. A certificate authority connects only to port 443, which Linux reserves for root by default.
+// Chooses the gateway's port. A certificate authority connects only to port 443, which Linux reserves for root by
+// default.
 import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { urlReachability } from '../../../codec/auth/link-secret.ts';
@@ -56,7 +57,9 @@ export async function listenForBrowsers(
  */
 export async function resolvesToOwnPublicAddress(domain: string): Promise<boolean> {
   const found = await lookup(domain, { all: true }).catch(() => []);
-  const own = ownHosts().filter((host) => urlReachability(`https://${formatAddress({ host, port: HTTPS_PORT })}`) === 'public');
+  const own = ownHosts().filter(
+    (host) => urlReachability(`https://${formatAddress({ host, port: HTTPS_PORT })}`) === 'public',
+  );
   return found.length > 0 && found.every(({ address }) => own.includes(address));
 }
 

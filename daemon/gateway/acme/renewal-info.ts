@@ -1,4 +1,5 @@
-// ACME Renewal Information (RFC 9773): the CA suggests when to replace a certificate. For a revoked one, that time has passed.
+// ACME Renewal Information (RFC 9773): the CA suggests when to replace a certificate. For a revoked one, that time has
+// passed.
 import type { X509Certificate } from 'node:crypto';
 import * as v from 'valibot';
 import { authorityKeyIdOf } from '../../../codec/auth/server-certificate.ts';

@@ -26,10 +26,10 @@ import { AcmeClient } from './client.ts';
 import { type ListenResult, resolvesToOwnPublicAddress } from './https-port.ts';
 import { certificateIdOf, fetchRenewalInfo, RENEWAL_INFO_INTERVAL } from './renewal-info.ts';
 import {
-  nextOrderAllowedAtMs,
   Backoff,
   type CaLimits,
   limitsAt,
+  nextOrderAllowedAtMs,
   pauseMsAfter,
   renewalTimeOf,
   suggestionPauseMs,
@@ -176,7 +176,8 @@ export class Renewer {
 
   async #attempt(listener: Listener, signal: AbortSignal): Promise<void> {
     const { domain } = this.#args;
-    // Such an order would only use up the CA's limit. An earlier certificate shows that a firewall rule or a proxy passes the port on.
+    // Such an order would only use up the CA's limit. An earlier certificate shows that a firewall rule or a proxy
+    // passes the port on.
     if (listener.isDenied && this.#certificate === null && (await resolvesToOwnPublicAddress(domain))) {
       const message = `None is ordered until the gateway may listen on port 443. If this computer passes that port on to ${listener.port}, add --listen 0.0.0.0:${listener.port}`;
       throw new MtError('PERMISSION', message);

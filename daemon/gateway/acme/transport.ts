@@ -1,4 +1,5 @@
-// One HTTPS request to a certificate authority (CA), bounded in time and size, and the ways in which it fails. It follows no redirect.
+// One HTTPS request to a certificate authority (CA), bounded in time and size, and the ways in which it fails. It
+// follows no redirect.
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
@@ -50,7 +51,12 @@ export interface AcmeResponse {
 }
 
 /** Sends one request to the CA. @throws AcmeError unless the status is 2xx. */
-export async function sendAcmeRequest(method: string, url: string, body: string | null, signal: AbortSignal): Promise<AcmeResponse> {
+export async function sendAcmeRequest(
+  method: string,
+  url: string,
+  body: string | null,
+  signal: AbortSignal,
+): Promise<AcmeResponse> {
   const answer = await exchange(method, url, body, signal);
   const { status, text, nonce, retryAfterMs } = answer;
   if (status >= 200 && status < 300) return answer;

@@ -76,7 +76,8 @@ export class AliasedListing {
     for (const node of nodes) {
       const name = leafName(node.path);
       const aliases = this.#byStored.get(name)?.filter(({ hash }) => node.kind === 'file' && node.hash === hash) ?? [];
-      for (const { asked } of aliases) this.#byRequestedName.set(asked, { ...node, path: join(parentOf(node.path), asked) });
+      for (const { asked } of aliases)
+        this.#byRequestedName.set(asked, { ...node, path: join(parentOf(node.path), asked) });
       if (aliases.length > 0) continue;
       if (this.#byRequestedName.has(name)) this.#byRequestedName.set(name, this.#byRequestedName.get(name) ?? node);
       else unchanged.push(node);

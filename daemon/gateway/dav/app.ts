@@ -1,4 +1,5 @@
-// One request's use of an app password: how addresses map to its directory, and its calls to the trackers, which confine it to that.
+// One request's use of an app password: how addresses map to its directory, and its calls to the trackers, which
+// confine it to that.
 import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';

@@ -8,8 +8,8 @@ import { hexOf } from '../../base/system/hex.ts';
 import { bodyOf, contentLengthOf, parseMtime, requireWholeBody } from '../http/exchange.ts';
 import { caseCollisionError } from '../http/member-uploads.ts';
 import { requireParent } from './app.ts';
-import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal, notFoundError } from './refusals.ts';
+import { type DavResource, exists, isFileOrFree } from './resources.ts';
 import type { FileContent } from './staged-files.ts';
 import { stagedRootOf } from './staged-names.ts';
 import { etagOfHash, type WriteRequest } from './write-request.ts';
@@ -119,7 +119,11 @@ export async function storeFile(
 }
 
 /** Removes a resource with its lock and staged files. The group's files go to the Trash. */
-export async function removeResource(request: WriteRequest, place: DavResource, expect: PathPrecondition): Promise<void> {
+export async function removeResource(
+  request: WriteRequest,
+  place: DavResource,
+  expect: PathPrecondition,
+): Promise<void> {
   const { path, entry, staged, below } = place;
   const { app, files } = request;
   if (path === '') throw new MtError('FORBIDDEN', 'An app password cannot remove its own directory');

@@ -1,5 +1,5 @@
-// After a PUT fails, rclone deletes the address, since other servers leave a partial file there. Here that is the group's last good version,
-// so this one DELETE is refused.
+// After a PUT fails, rclone deletes the address, since other servers leave a partial file there. Here that is the
+// group's last good version, so this one DELETE is refused.
 import { createHash } from 'node:crypto';
 import type { Exchange } from '../http/exchange.ts';
 import { DavRefusal } from './refusals.ts';

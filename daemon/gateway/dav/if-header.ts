@@ -1,4 +1,5 @@
-// WebDAV's If header (RFC 4918 §10.4): lists of lock tokens and entity tags. It holds if all conditions of any one list do.
+// WebDAV's If header (RFC 4918 §10.4): lists of lock tokens and entity tags. It holds if all conditions of any one list
+// do.
 import { MtError } from '../../../codec/errors.ts';
 
 /** The maximum number of lists. Each may name another resource, which costs a query to the trackers. */
@@ -37,7 +38,10 @@ export function parseIf(header: string): IfList[] {
 }
 
 /** Reports whether all conditions of a list hold. @param state the lock token and entity tag of the list's resource. */
-export function isSatisfied({ conditions }: IfList, state: Readonly<Record<Condition['kind'], string | undefined>>): boolean {
+export function isSatisfied(
+  { conditions }: IfList,
+  state: Readonly<Record<Condition['kind'], string | undefined>>,
+): boolean {
   return conditions.every(({ isNegated, kind, value }) => (state[kind] === value) !== isNegated);
 }
 

@@ -1,5 +1,5 @@
-// LOCK and UNLOCK, for exclusive locks of files. A lock is the automatic one that a folder takes for an open document, so other members'
-// folders make the file read-only.
+// LOCK and UNLOCK, for exclusive locks of files. A lock is the automatic one that a folder takes for an open document,
+// so other members' folders make the file read-only.
 import { randomBytes } from 'node:crypto';
 import { MtError } from '../../../codec/errors.ts';
 import { EXCLUSIVE_WRITE } from '../../../codec/http/propfind.ts';
@@ -11,8 +11,8 @@ import { pathOf } from '../http/exchange.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireUsableName, storeFile } from './edits.ts';
 import type { DavLock } from './lock-table.ts';
-import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal } from './refusals.ts';
+import { type DavResource, exists, isFileOrFree } from './resources.ts';
 import { emptyContent } from './staged-files.ts';
 import { lockedError, type WriteRequest } from './write-request.ts';
 

@@ -1,25 +1,33 @@
-// MOVE and COPY. Programs save by writing a temporary file and moving it over the document, and some move the document aside first:
+// MOVE and COPY. Programs save by writing a temporary file and moving it over the document, and some move the document
+// aside first:
 //
 //   from \ to        a published name                        a staged name
 //   the group's      the page's move; onto a file, a new     a copy is staged, and the entry stays,
 //                    version of that                         with its history, lock and links
 //   a staged file    it is published                         it is renamed
 //
-// A staged directory moves file by file. One of the group's really moves, also to a staged name, since a copy could be of any size.
+// A staged directory moves file by file. One of the group's really moves, also to a staged name, since a copy could be
+// of any size.
 import { PassThrough } from 'node:stream';
-import { contentGoneError, type FileNode, type FileTree, directoryPages, type TreeNode } from '../../../codec/content/file-tree.ts';
+import {
+  contentGoneError,
+  directoryPages,
+  type FileNode,
+  type FileTree,
+  type TreeNode,
+} from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
-import { type PathPrecondition, addOnlyError } from '../../../codec/tracker/app-rpc.ts';
+import { addOnlyError, type PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { DAV_LIMITS } from '../http/limits.ts';
 import { requireParent } from './app.ts';
-import { removeResource, isStaged, makeDirectory, requireUsableName, storeFile } from './edits.ts';
+import { isStaged, makeDirectory, removeResource, requireUsableName, storeFile } from './edits.ts';
 import { releaseLock } from './locks.ts';
-import { exists, isFileOrFree, type DavResource } from './resources.ts';
 import { DavRefusal, notFoundError } from './refusals.ts';
-import { type FileContent, isCopy, stagedNodeOf, type StagedName } from './staged-files.ts';
+import { type DavResource, exists, isFileOrFree } from './resources.ts';
+import { type FileContent, isCopy, type StagedName, stagedNodeOf } from './staged-files.ts';
 import { isBackupName, type StagedKind } from './staged-names.ts';
 import type { WriteRequest } from './write-request.ts';
 
@@ -99,7 +107,11 @@ async function placesOf(request: WriteRequest): Promise<[from: DavResource, to: 
  * Returns how the destination is staged, or null if it is published. An ignored backup name is staged too: if it were
  * refused, vim on rclone's mount would delete the document and lose the edit.
  */
-async function stagedKindAfterMove({ app, files }: WriteRequest, from: DavResource, to: DavResource): Promise<StagedKind | null> {
+async function stagedKindAfterMove(
+  { app, files }: WriteRequest,
+  from: DavResource,
+  to: DavResource,
+): Promise<StagedKind | null> {
   if (!isFileOrFree(from)) return null;
   const kind = files.kindOf(to.path);
   if (kind || !from.entry || !isBackupName(to.path)) return kind;
@@ -119,7 +131,12 @@ async function admitted(request: WriteRequest, from: DavResource, to: DavResourc
   return overwrite === 'F' ? (entry?.hash ?? 'nothing') : request.expectedAt(to, 'destination');
 }
 
-async function moveEntry(request: WriteRequest, from: DavResource, to: DavResource, to_expect: PathPrecondition): Promise<void> {
+async function moveEntry(
+  request: WriteRequest,
+  from: DavResource,
+  to: DavResource,
+  to_expect: PathPrecondition,
+): Promise<void> {
   const { app, files } = request;
   const edit = { op: 'move', path: from.path, expect: request.expectedAt(from, 'own'), to: to.path } as const;
   if (isStaged(request, to.path, 'directory')) {
@@ -138,7 +155,12 @@ async function moveEntry(request: WriteRequest, from: DavResource, to: DavResour
 }
 
 /** Moves a staged directory file by file. After a failure, the files that have not moved are still staged. */
-async function moveStagedDirectory(request: WriteRequest, from: DavResource, to: DavResource, expect: PathPrecondition): Promise<void> {
+async function moveStagedDirectory(
+  request: WriteRequest,
+  from: DavResource,
+  to: DavResource,
+  expect: PathPrecondition,
+): Promise<void> {
   const { app, files } = request;
   const moves = [...from.below].map(([relative, staged]) => ({ path: join(to.path, relative), staged }));
   for (const { path } of moves) {
@@ -207,7 +229,11 @@ async function publishStaged(
  * Removes the destination unless it is a file, which gets a new version instead.
  * @returns what the trackers must then find.
  */
-async function clearUnlessFile(request: WriteRequest, place: DavResource, expect: PathPrecondition): Promise<PathPrecondition> {
+async function clearUnlessFile(
+  request: WriteRequest,
+  place: DavResource,
+  expect: PathPrecondition,
+): Promise<PathPrecondition> {
   if (isFileOrFree(place)) return expect;
   await removeResource(request, place, expect);
   return 'nothing';

@@ -14,8 +14,8 @@ import {
 } from '../../../codec/http/xml.ts';
 import { pathOf } from '../http/exchange.ts';
 import type { AppAccess } from './app.ts';
-import { exists, type DavResource } from './resources.ts';
 import { notFoundError } from './refusals.ts';
+import { type DavResource, exists } from './resources.ts';
 import type { WriteRequest } from './write-request.ts';
 
 /**

@@ -1,5 +1,6 @@
-// WebDAV at /dav/<group>/…, with Basic authentication. A member's own password reads all of that member's groups, which /dav/ lists. An app
-// password opens one directory, and may write. Windows needs `OPTIONS /` to claim WebDAV, and GNOME then mounts `/`, so that lists `dav`.
+// WebDAV at /dav/<group>/…, with Basic authentication. A member's own password reads all of that member's groups, which
+// /dav/ lists. An app password opens one directory, and may write. Windows needs `OPTIONS /` to claim WebDAV, and GNOME
+// then mounts `/`, so that lists `dav`.
 import * as v from 'valibot';
 import { parseAppPassword } from '../../../codec/auth/app-password.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
@@ -7,14 +8,14 @@ import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
-import { respondToOptions, READ_METHODS, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
+import { READ_METHODS, respondToOptions, serveWebDav, type WebDavShare } from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Sqlite } from '../../storage/database/database.ts';
 import type { Browser } from '../access/browser.ts';
 import type { RouteContext } from '../http/context.ts';
 import { type AuditedDownloader, memberDownloaderOf, type TreeRoot } from '../http/downloads.ts';
-import { setBasicChallenge, errorForMember, logFailure, sendError, plainMessageOf } from '../http/errors.ts';
+import { errorForMember, logFailure, plainMessageOf, sendError, setBasicChallenge } from '../http/errors.ts';
 import { basicCredentialsOf, type Exchange, pathOf, whileAllowed } from '../http/exchange.ts';
 import { CONCURRENCY, Slots, TIMEOUTS } from '../http/limits.ts';
 import { AppAccess } from './app.ts';
@@ -179,7 +180,12 @@ export class DavRoutes {
     await this.#read(exchange, { kind: 'member', id: user_id, credential }, { groupId: group_id }, share);
   }
 
-  async #read(exchange: Exchange, by: AuditedDownloader, from: TreeRoot | null, { tree, ...rest }: WebDavShare): Promise<void> {
+  async #read(
+    exchange: Exchange,
+    by: AuditedDownloader,
+    from: TreeRoot | null,
+    { tree, ...rest }: WebDavShare,
+  ): Promise<void> {
     const { downloads, log, spool } = this.#context;
     const { request, response } = exchange;
     exchange.markAuthenticated();

@@ -102,7 +102,11 @@ export class StagedFiles {
    * Stages a file, and resolves once it is durable under its name.
    * @throws MtError DISK_FULL; whatever the body throws.
    */
-  async put(slot: StagedName, { mtimeMs, isCopy, ...content }: FileContent, vacated?: Details['vacated']): Promise<StagedFile> {
+  async put(
+    slot: StagedName,
+    { mtimeMs, isCopy, ...content }: FileContent,
+    vacated?: Details['vacated'],
+  ): Promise<StagedFile> {
     const { owner, view, signal } = this.#app;
     this.#enforceFileLimit();
     const details = DAV_UPLOAD_FORMAT.stringify({ mtimeMs, isCopy, vacated });
@@ -158,7 +162,11 @@ export class StagedFiles {
    * @returns where the file was published.
    * @throws MtError as `Spool.publishStaged`; a refused file stays staged.
    */
-  publish({ id }: StagedFile, target: Omit<StagedName, 'kind'>, admit: () => Promise<PathPrecondition>): Promise<Publication> {
+  publish(
+    { id }: StagedFile,
+    target: Omit<StagedName, 'kind'>,
+    admit: () => Promise<PathPrecondition>,
+  ): Promise<Publication> {
     const { context, signal } = this.#app;
     return this.#staging.hold(id, async () => {
       const staged = this.#staging.get(id);

@@ -4,9 +4,9 @@ import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts'
 import type { StagedFile } from '../spool/staging.ts';
 import { AliasedListing } from './aliases.ts';
 import type { AppAccess } from './app.ts';
-import { findResource } from './resources.ts';
 import { notFoundError } from './refusals.ts';
-import { isStagedNode, stagedNodeOf, type StagedFiles } from './staged-files.ts';
+import { findResource } from './resources.ts';
+import { isStagedNode, type StagedFiles, stagedNodeOf } from './staged-files.ts';
 import { isBackupName } from './staged-names.ts';
 
 /**

@@ -10,11 +10,11 @@ import type { PathPrecondition } from '../../../codec/tracker/app-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { Exchange } from '../http/exchange.ts';
 import type { AppAccess } from './app.ts';
-import { isSatisfied, type IfList, hasCondition, parseIf } from './if-header.ts';
+import { hasCondition, type IfList, isSatisfied, parseIf } from './if-header.ts';
 import type { DavLock, LockTable } from './lock-table.ts';
-import { exists, findResource, type DavResource } from './resources.ts';
 import { DavRefusal } from './refusals.ts';
-import { stagedNodeOf, type StagedFiles } from './staged-files.ts';
+import { type DavResource, exists, findResource } from './resources.ts';
+import { type StagedFiles, stagedNodeOf } from './staged-files.ts';
 
 export class WriteRequest {
   readonly exchange: Exchange;
@@ -106,7 +106,9 @@ export class WriteRequest {
   }
 
   lockOf(resource: DavResource): DavLock | undefined {
-    return exists(resource) ? this.locks.find(this.lockKeyOf(resource), this.lockableAt(resource)?.lock ?? null) : undefined;
+    return exists(resource)
+      ? this.locks.find(this.lockKeyOf(resource), this.lockableAt(resource)?.lock ?? null)
+      : undefined;
   }
 
   /**
@@ -130,14 +132,18 @@ export class WriteRequest {
    */
   async requireConditions(resource: DavResource, destination?: DavResource): Promise<void> {
     const { 'if-modified-since': _, ...headers } = this.exchange.request.headers;
-    const modifiedMs = resource.staged ? stagedNodeOf(resource.staged, '').changed_at : (resource.entry?.changed_at ?? 0);
+    const modifiedMs = resource.staged
+      ? stagedNodeOf(resource.staged, '').changed_at
+      : (resource.entry?.changed_at ?? 0);
     const isUnmet = exists(resource)
       ? unmetCondition(headers, etagOf(resource) ?? '*', modifiedMs - (modifiedMs % 1_000)) !== null
       : headers['if-match'] !== undefined;
     if (isUnmet) throw unmet();
     for (const list of this.#lists) {
-      const named = list.address === null ? [resource, destination ?? resource] : [await this.#resourceOrNull(list.address)];
-      if (named.some((one) => isSatisfied(list, { etag: one && etagOf(one), token: one && this.lockOf(one)?.token }))) return;
+      const named =
+        list.address === null ? [resource, destination ?? resource] : [await this.#resourceOrNull(list.address)];
+      if (named.some((one) => isSatisfied(list, { etag: one && etagOf(one), token: one && this.lockOf(one)?.token })))
+        return;
     }
     if (this.#lists.length > 0) throw unmet();
   }

@@ -1,4 +1,5 @@
-// Names a browser for `mt computers`. The name is made of these fixed words only, so a User-Agent header cannot put text of its own there.
+// Names a browser for `mt computers`. The name is made of these fixed words only, so a User-Agent header cannot put
+// text of its own there.
 
 /** Browser names by User-Agent pattern. The first match counts, since browsers also name their ancestors. */
 const BROWSERS = {

@@ -11,7 +11,10 @@ import type { TrackerClient } from '../../network/trackers/client.ts';
 const REPORT_MS = 2_000;
 const CALL_MS_MAX = 10_000;
 const CLOSE_MS_MAX = 1_000;
-/** Beyond this many, downloads are counted without their paths. Beyond twice as many, those of further credentials are lost. */
+/**
+ * Beyond this many, downloads are counted without their paths. Beyond twice as many, those of further credentials are
+ * lost.
+ */
 const PENDING_MAX = 8_192;
 const REPORT_CHARACTERS_MAX = 16 * 1024;
 /**

@@ -1,8 +1,8 @@
-// Sends members' content: a file, a directory as a ZIP archive, or a preview. It is always an attachment or in a sandbox, so that it never
-// runs in the gateway's origin.
+// Sends members' content: a file, a directory as a ZIP archive, or a preview. It is always an attachment or in a
+// sandbox, so that it never runs in the gateway's origin.
 
 import type { ByteSink, FileNode, FileTree, TreeNode } from '../../../codec/content/file-tree.ts';
-import { previewMediaTypeOf, PREVIEW_SANDBOX } from '../../../codec/http/file-types.ts';
+import { PREVIEW_SANDBOX, previewMediaTypeOf } from '../../../codec/http/file-types.ts';
 import { resetConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { type Archive, type ZipSource, zipOf } from '../../../codec/http/zip.ts';
 import { maskBidi } from '../../../codec/text/bidi.ts';
@@ -133,7 +133,13 @@ export class Downloads {
    * Sends a file inline, in a sandbox.
    * @param name decides the media type, since the node of a single-file link has no path.
    */
-  sendPreview(exchange: Exchange, by: AuditedDownloader, from: TreeChoice, node: FileNode, name = node.path): Promise<void> {
+  sendPreview(
+    exchange: Exchange,
+    by: AuditedDownloader,
+    from: TreeChoice,
+    node: FileNode,
+    name = node.path,
+  ): Promise<void> {
     return this.inSlot(exchange, by, async () => {
       setContentHeaders(exchange, previewMediaTypeOf(name), 'inline');
       const file = servableOf(this.treeOf(from), node);
@@ -169,7 +175,11 @@ export class Downloads {
         const archive = await zipOf(source, signal);
         requireRequestedArchive(archive, exchange.request.url!);
         if (!archive.missing) await requireUnchanged?.(archive);
-        setContentHeaders(exchange, 'application/zip', attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`));
+        setContentHeaders(
+          exchange,
+          'application/zip',
+          attachment(`${name}${archive.missing ? ' (incomplete)' : ''}.zip`),
+        );
         await this.#sendFile(exchange, this.#reported(exchange, download, archive), onProgress);
       });
     await (isResuming(exchange) ? this.#resumed.use(exchange.visitor, send) : send()).finally(() => small.close());

@@ -1,9 +1,9 @@
-// Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor gets only the fixed
-// sentences here. Nobody gets a message that could name something of the gateway's host.
+// Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor
+// gets only the fixed sentences here. Nobody gets a message that could name something of the gateway's host.
 import type { Logger } from 'pino';
 import { errorTextForPage, withCause } from '../../../codec/causes/causes.ts';
 import { type ErrorCode, isMtError, MtError, toMtError } from '../../../codec/errors.ts';
-import { resetConnection, RETRY_AFTER_S, sendText } from '../../../codec/http/send-file.ts';
+import { RETRY_AFTER_S, resetConnection, sendText } from '../../../codec/http/send-file.ts';
 import type { Exchange } from './exchange.ts';
 
 const STATUS_OF: Partial<Record<ErrorCode, number>> = {
@@ -141,7 +141,10 @@ export function sendError(
     // The error goes into a header, because the response to a HEAD has no body.
     response.setHeader('upload-error', `${error.code} ${encodeURIComponent(plainMessageOf(error).toWellFormed())}`);
     // Without the advice, for a client that tries again by itself.
-    response.setHeader('upload-error-message', encodeURIComponent(errorTextForPage(error.toWire()).message.toWellFormed()));
+    response.setHeader(
+      'upload-error-message',
+      encodeURIComponent(errorTextForPage(error.toWire()).message.toWellFormed()),
+    );
     response.setHeader('tus-resumable', '1.0.0');
   }
   for (const name of ['location', 'content-disposition', 'content-location']) response.removeHeader(name);

@@ -1,4 +1,5 @@
-// One request and its response, and how routes read it. Everything in a request is hostile until it has passed one of these functions.
+// One request and its response, and how routes read it. Everything in a request is hostile until it has passed one of
+// these functions.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';

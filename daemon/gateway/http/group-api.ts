@@ -6,7 +6,7 @@ import { pathProblem } from '../../../codec/group-path.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { callOptions } from '../../control/base/context.ts';
 import { purgeHandlers } from '../../control/files/purge.ts';
-import { ruleListingOf, resolveRuleChange } from '../../control/folders/ignore.ts';
+import { resolveRuleChange, ruleListingOf } from '../../control/folders/ignore.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
 import { explainOldTrackers } from './errors.ts';
 import { ignoreRulesOf, readGroupSettings } from './member-api.ts';

@@ -1,4 +1,5 @@
-// The checks that routes share: the origin of a change, and the throttles for those who have not shown a valid session or link.
+// The checks that routes share: the origin of a change, and the throttles for those who have not shown a valid session
+// or link.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
 import { isMtError, MtError } from '../../../codec/errors.ts';

@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { contentGoneError, type TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import { versionUrlOf, versionSegmentOf } from '../../../codec/http/version-address.ts';
+import { versionSegmentOf, versionUrlOf } from '../../../codec/http/version-address.ts';
 import { type Archive, zipOf } from '../../../codec/http/zip.ts';
 import type { ReadAccess } from '../../transfers/reader/ports.ts';
 import { versionReplaced } from './archives.ts';
@@ -10,7 +10,7 @@ import type { RouteContext } from './context.ts';
 import type { Downloads, TreeChoice } from './downloads.ts';
 import { type Exchange, isResuming, queryOf } from './exchange.ts';
 import { TIMEOUTS } from './limits.ts';
-import { trimmedAddressOf, linkTargetOf } from './link-address.ts';
+import { linkTargetOf, trimmedAddressOf } from './link-address.ts';
 import { directoryPage, filePage, sendPage } from './link-pages.ts';
 import type { LinkVisit } from './link-visit.ts';
 
@@ -73,7 +73,10 @@ export async function serveContent(context: RouteContext, visit: LinkVisit, acce
   // The earlier state is only compared, and never sent: a visitor must not find what was removed by trying revisions.
   const requireUnchanged = async ({ tag }: Archive): Promise<void> => {
     try {
-      const then = await access.paths.findEntry({ ...root, revision: requested }, { signal, timeoutMs: TIMEOUTS.trackersMs });
+      const then = await access.paths.findEntry(
+        { ...root, revision: requested },
+        { signal, timeoutMs: TIMEOUTS.trackersMs },
+      );
       const tree = downloads.treeOf({ ...from, revision: requested });
       const directory = await tree.find(path, signal);
       if (then.revision === requested && (await zipOf({ tree, directory, name }, signal)).tag === tag) return;

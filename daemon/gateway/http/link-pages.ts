@@ -1,4 +1,5 @@
-// The pages of links. They work without scripts, and name the link's own files and its maker, and nothing else of the group.
+// The pages of links. They work without scripts, and name the link's own files and its maker, and nothing else of the
+// group.
 import { posix } from 'node:path';
 import type { FileNode, TreeNode } from '../../../codec/content/file-tree.ts';
 import { isViewable } from '../../../codec/http/file-types.ts';
@@ -6,7 +7,7 @@ import { isMostlyPictures, isPicture, mayHaveThumbnail } from '../../../codec/ht
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
-import { OLD_LINK_MESSAGE, type IncompleteArchive } from './archives.ts';
+import { type IncompleteArchive, OLD_LINK_MESSAGE } from './archives.ts';
 import type { Exchange } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 

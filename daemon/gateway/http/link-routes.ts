@@ -7,8 +7,16 @@ import type { LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import { IncompleteArchive } from './archives.ts';
 import type { RouteContext } from './context.ts';
-import { setBasicChallenge, errorForVisitor, logFailure, PublicError, sendError, plainMessageOf, httpStatusOf } from './errors.ts';
-import { basicCredentialsOf, cookieOf, type Exchange, checkMethod, pathOf, readBody, setCookie } from './exchange.ts';
+import {
+  errorForVisitor,
+  httpStatusOf,
+  logFailure,
+  PublicError,
+  plainMessageOf,
+  sendError,
+  setBasicChallenge,
+} from './errors.ts';
+import { basicCredentialsOf, checkMethod, cookieOf, type Exchange, pathOf, readBody, setCookie } from './exchange.ts';
 import { TIMEOUTS } from './limits.ts';
 import { LINK_PREFIXES, type LinkAddress, linkAddressOf } from './link-address.ts';
 import { serveContent } from './link-content.ts';

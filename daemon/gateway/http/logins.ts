@@ -1,4 +1,5 @@
-// The routes of the members' page that take a password or an invitation code, and the session's cookie. Each is throttled.
+// The routes of the members' page that take a password or an invitation code, and the session's cookie. Each is
+// throttled.
 
 import { controlApi } from '../../../codec/control/control-api.ts';
 import { pageInvitationSchema, pageLoginSchema } from '../../../codec/control/page-api.ts';
@@ -94,7 +95,11 @@ export class Logins {
         );
     await this.#context.guard.passwords.use(exchange.visitor, async () => {
       try {
-        await browser.client.command('change_password', { old_password, new_password, login_code }, PASSWORD_CALL_OPTIONS);
+        await browser.client.command(
+          'change_password',
+          { old_password, new_password, login_code },
+          PASSWORD_CALL_OPTIONS,
+        );
         await renew();
       } catch (error) {
         if (isMtError(error, 'BAD_CREDENTIALS')) throw new MtError('BAD_CREDENTIALS', 'The current password is wrong');
@@ -113,7 +118,10 @@ export class Logins {
     { client, userId }: Browser,
     method: 'second_factor_on' | 'second_factor_off',
   ): Promise<object> {
-    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: PASSWORD_CALL_OPTIONS.timeoutMs };
+    const params = {
+      ...(await readJson(exchange, controlApi[method].params)),
+      timeout_ms: PASSWORD_CALL_OPTIONS.timeoutMs,
+    };
     const handler = secondFactorHandlers({ client, session: { userId } })[method] as (
       params: object,
     ) => Promise<object>;

@@ -18,8 +18,8 @@ import { accountHandlers } from './account-api.ts';
 import { IncompleteArchive, partialArchiveUrlOf } from './archives.ts';
 import type { RouteContext } from './context.ts';
 import { memberDownloaderOf } from './downloads.ts';
-import { errorForMember, logFailure, sendError, plainMessageOf } from './errors.ts';
-import { validateInput, type Exchange, numberSchema, pathOf, queryOf, readJson } from './exchange.ts';
+import { errorForMember, logFailure, plainMessageOf, sendError } from './errors.ts';
+import { type Exchange, numberSchema, pathOf, queryOf, readJson, validateInput } from './exchange.ts';
 import { groupSettingHandlers } from './group-api.ts';
 import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
 import { Logins } from './logins.ts';
@@ -48,7 +48,10 @@ export class MemberRoutes {
   readonly #withoutSession: ReadonlyMap<string, (exchange: Exchange) => Promise<object>> = new Map([
     ['POST /api/login', (exchange: Exchange) => this.#logins.logIn(exchange)],
     ['POST /api/ask/open_invitation', (exchange: Exchange) => this.#logins.openInvitation(exchange)],
-    ['POST /api/server-name', () => this.#context.client.read('read_server_name', {}, { timeoutMs: TIMEOUTS.trackersMs })],
+    [
+      'POST /api/server-name',
+      () => this.#context.client.read('read_server_name', {}, { timeoutMs: TIMEOUTS.trackersMs }),
+    ],
     ['GET /api/packages', (exchange: Exchange) => this.#packages.offers(exchange)],
   ]);
   readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([

@@ -19,7 +19,6 @@ import type { Sender, StagedFile } from '../spool/staging.ts';
 import type { RouteContext } from './context.ts';
 import {
   bodyOf,
-  validateInput,
   contentLengthOf,
   type Exchange,
   numberSchema,
@@ -28,6 +27,7 @@ import {
   queryOf,
   readJson,
   requireWholeBody,
+  validateInput,
   whileAllowed,
 } from './exchange.ts';
 import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';

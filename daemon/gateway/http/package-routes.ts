@@ -1,11 +1,12 @@
-// /get/: the program's downloads, for anybody. A request only selects an entry of the index, so it never names a path on the disk.
+// /get/: the program's downloads, for anybody. A request only selects an entry of the index, so it never names a path
+// on the disk.
 import type { PackageOffer, PackageOffers } from '../../../codec/control/page-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { PACKAGE_INDEX_NAME, type PackageIndex } from '../../../codec/http/packages.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { RouteContext } from './context.ts';
-import { type Exchange, checkMethod, pathOf } from './exchange.ts';
+import { checkMethod, type Exchange, pathOf } from './exchange.ts';
 import { html, type Markup, page } from './markup.ts';
 import { DAMAGED_PACKAGES, NO_PACKAGES, packageOffersFor } from './package-offers.ts';
 

@@ -1,4 +1,5 @@
-// A member's rewind. Its plan is held in memory, so the gateway limits the size of a plan, and how many there are at once.
+// A member's rewind. Its plan is held in memory, so the gateway limits the size of a plan, and how many there are at
+// once.
 import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../folder/rewind/rewind.ts';

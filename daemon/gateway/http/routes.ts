@@ -14,7 +14,7 @@ import { sendText } from '../../../codec/http/send-file.ts';
 import { ownFileReaders } from '../../../codec/system/base/own-files.ts';
 import type { RouteContext } from './context.ts';
 import { errorForMember, logFailure, sendError } from './errors.ts';
-import { type Exchange, checkMethod, pathOf } from './exchange.ts';
+import { checkMethod, type Exchange, pathOf } from './exchange.ts';
 import { Guard } from './guard.ts';
 import { CONCURRENCY, Slots } from './limits.ts';
 import { LinkRoutes } from './link-routes.ts';

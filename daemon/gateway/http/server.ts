@@ -1,4 +1,5 @@
-// The gateway's listener, and every limit that does not depend on a route: connections, header sizes, and requests or responses that stall.
+// The gateway's listener, and every limit that does not depend on a route: connections, header sizes, and requests or
+// responses that stall.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http';
@@ -7,13 +8,13 @@ import { type AddressInfo, isIP, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Logger } from 'pino';
-import { closeSignal, resetConnection, recordTransport } from '../../../codec/http/send-file.ts';
+import { closeSignal, recordTransport, resetConnection } from '../../../codec/http/send-file.ts';
 import { formatAddress, plainHost } from '../../../codec/ids.ts';
 import { Admission, addressGroup } from '../../../codec/service/admission.ts';
 import { every } from '../../base/system/ticks.ts';
 import { listenError } from '../../network/peer/listener.ts';
 import type { Certificate } from '../process/certificate.ts';
-import { networkMatcherOf, type Network } from '../process/proxies.ts';
+import { type Network, networkMatcherOf } from '../process/proxies.ts';
 import type { Exchange } from './exchange.ts';
 import {
   CONNECTIONS,
@@ -22,7 +23,7 @@ import {
   TIMEOUTS,
   UPLOAD_BYTES_PER_WINDOW_MIN,
 } from './limits.ts';
-import { plainHttpResponse, isPlainHttp } from './plain-http.ts';
+import { isPlainHttp, plainHttpResponse } from './plain-http.ts';
 import { isForTunnel, type Tunnel } from './tunnel.ts';
 
 /** The ALPN protocol with which a certificate authority validates a name (RFC 8737 §6.2). */
@@ -166,7 +167,8 @@ export class HttpServer {
       },
     });
     server.on('secureConnection', (socket) => socket.alpnProtocol === ACME_PROTOCOL && socket.destroySoon());
-    // Node's own listener begins the handshake. It is called only once the first byte has shown that this is no plain HTTP.
+    // Node's own listener begins the handshake. It is called only once the first byte has shown that this is no plain
+    // HTTP.
     const [startTls] = server.listeners('connection') as [(socket: Socket) => void];
     return server.removeAllListeners('connection').on('connection', (socket: Socket) => {
       const timer = setTimeout(() => socket.destroy(), TIMEOUTS.headersMs);

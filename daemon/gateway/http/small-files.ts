@@ -1,5 +1,6 @@
-// Fetches the small files of one ZIP archive together. Through the reader, each would cost its own ticket and connection, or in a bundle the
-// hash of a whole piece. Whatever does not arrive here is left to the reader, which tries again and explains a failure.
+// Fetches the small files of one ZIP archive together. Through the reader, each would cost its own ticket and
+// connection, or in a bundle the hash of a whole piece. Whatever does not arrive here is left to the reader, which
+// tries again and explains a failure.
 import type { FileNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { BatchConnectionPool } from '../../transfers/fetch/batch/batch-connection-pool.ts';

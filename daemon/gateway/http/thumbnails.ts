@@ -1,4 +1,5 @@
-// Thumbnails for members and for a link's visitors. The decoder takes one picture at a time, so this bounds how many requests wait for it.
+// Thumbnails for members and for a link's visitors. The decoder takes one picture at a time, so this bounds how many
+// requests wait for it.
 import { once } from 'node:events';
 import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { readApi, type ThumbnailResult } from '../../../codec/control/read-api.ts';
@@ -7,7 +8,13 @@ import { THUMBNAIL_TYPE } from '../../../codec/http/pictures.ts';
 import { sendBody } from '../../../codec/http/send-file.ts';
 import { type Thumbnails, thumbnailResultOf } from '../../transfers/reader/thumbnails.ts';
 import type { Browser } from '../access/browser.ts';
-import { type AuditedDownloader, type Downloader, type Downloads, memberDownloaderOf, type TreeChoice } from './downloads.ts';
+import {
+  type AuditedDownloader,
+  type Downloader,
+  type Downloads,
+  memberDownloaderOf,
+  type TreeChoice,
+} from './downloads.ts';
 import { type Exchange, readJson } from './exchange.ts';
 import { CONCURRENCY, Slots, TIMEOUTS } from './limits.ts';
 
@@ -69,7 +76,14 @@ export class ThumbnailRoutes {
     { by, from: { access, groupId }, node }: Wanted,
     isLarge: boolean,
   ): Promise<Buffer | null> {
-    const request = { access, groupId, isLarge, requester: `${by.kind} ${by.id}`, signal, timeoutMs: TIMEOUTS.trackersMs };
+    const request = {
+      access,
+      groupId,
+      isLarge,
+      requester: `${by.kind} ${by.id}`,
+      signal,
+      timeoutMs: TIMEOUTS.trackersMs,
+    };
     return this.#slots[by.kind].use(by.id, () => this.#thumbnails.of(node, request));
   }
 }

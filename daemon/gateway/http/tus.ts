@@ -8,7 +8,7 @@ import type { StoredFormat } from '../../../codec/stored-format.ts';
 import type { PublishOptions, Spool } from '../spool/spool.ts';
 import { type NewStagedFile, type Sender, STAGED_TTL_MS, type StagedFile } from '../spool/staging.ts';
 import { PublicError } from './errors.ts';
-import { bodyOf, contentLengthOf, type Exchange, checkMethod, requireWholeBody } from './exchange.ts';
+import { bodyOf, checkMethod, contentLengthOf, type Exchange, requireWholeBody } from './exchange.ts';
 
 const VERSION = '1.0.0';
 const EXTENSIONS = 'creation,creation-with-upload,expiration,termination';
@@ -151,7 +151,8 @@ async function patch<D>(call: Call<D>, id: string, signal: AbortSignal): Promise
 }
 
 async function receive<D>(call: Call<D>, staged: StagedFile, signal: AbortSignal, isChecked: boolean): Promise<void> {
-  // A creation without bytes needs no file and no flush. If a power cut takes its row, the client creates the upload again.
+  // A creation without bytes needs no file and no flush. If a power cut takes its row, the client creates the upload
+  // again.
   if (contentLengthOf(call.exchange) === 0 && staged.offset_bytes < staged.size_bytes) return;
   async function* body(): AsyncGenerator<Buffer> {
     let leftBytes = staged.size_bytes - staged.offset_bytes;

@@ -13,7 +13,7 @@ import { ownHosts } from '../../base/system/network.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { PeerPorts, TrackerPort } from '../../network/flow/ports.ts';
 import { peerTlsOptions } from '../../network/peer/auth/tls.ts';
-import { type PersistedPort, ListenPort } from '../../network/peer/listen-port.ts';
+import { ListenPort, type PersistedPort } from '../../network/peer/listen-port.ts';
 import { type AdmittedPeer, PeerListener } from '../../network/peer/listener.ts';
 import { LocalAddresses } from '../../network/peer/nat/local-addresses.ts';
 import { ReversalRequester } from '../../network/peer/nat/reversal-requester.ts';
@@ -21,7 +21,7 @@ import { ReversalResponder } from '../../network/peer/nat/reversal-responder.ts'
 import { PeerServer } from '../../network/peer/serve/peer-server.ts';
 import { closeResources, makeResources, type SwarmResources } from '../../network/peer/swarm/resources.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
-import { makeTrackerPort, bearerParamsOf } from '../../network/trackers/tracker-port.ts';
+import { bearerParamsOf, makeTrackerPort } from '../../network/trackers/tracker-port.ts';
 import type { ClusterTrust } from '../../network/trackers/trust.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { FetchContext } from '../../transfers/fetch/context.ts';

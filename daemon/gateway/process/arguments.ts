@@ -72,7 +72,9 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
   const stranded = strandedOf(flags);
   const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false || stranded ? '' : usualTrackerInfo(env));
-  const explicit = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
+  const explicit = NAMES.filter(
+    (name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)),
+  );
   const packages = settings.get('packages');
   const isTyped = settings.from('packages') === 'flag' && !flags.unattended && !IS_SUPERVISED;
   return {

@@ -1,4 +1,5 @@
-// The proxies of `--trust-proxy`: addresses, and networks such as 172.16.0.0/12 for a proxy whose container has no fixed address.
+// The proxies of `--trust-proxy`: addresses, and networks such as 172.16.0.0/12 for a proxy whose container has no
+// fixed address.
 import { BlockList, isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { plainHost, printable } from '../../../codec/ids.ts';

@@ -1,5 +1,6 @@
-// Records the gateway's address at the trackers, where `mt link` finds it, and its key, without which they may refuse visitors' uploads.
-// That needs the cluster key, which a process that faces the internet must never hold, so `mt-trackerd limits` does it.
+// Records the gateway's address at the trackers, where `mt link` finds it, and its key, without which they may refuse
+// visitors' uploads. That needs the cluster key, which a process that faces the internet must never hold, so
+// `mt-trackerd limits` does it.
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { EXIT_OF } from '../../../codec/errors.ts';
@@ -33,7 +34,10 @@ export async function announceGateway({ url, fingerprint, args, presence, signal
   return !signal.aborted;
 }
 
-/** Announces again when the trackers begin to lack the key: after their upgrade to rules that record it, or after their restore. */
+/**
+ * Announces again when the trackers begin to lack the key: after their upgrade to rules that record it, or after their
+ * restore.
+ */
 export async function keepKeyRecorded(recording: Recording): Promise<void> {
   const { presence, signal } = recording;
   for (let before = (await presence.nextResponse()).is_key_known; !signal.aborted; ) {

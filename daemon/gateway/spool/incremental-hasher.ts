@@ -1,5 +1,5 @@
-// Hashes uploads while they arrive, across requests, so that the last request waits only for the rest. It reads only flushed bytes,
-// which never change. A file whose state is missing here, as after a restart, is hashed from its start.
+// Hashes uploads while they arrive, across requests, so that the last request waits only for the rest. It reads only
+// flushed bytes, which never change. A file whose state is missing here, as after a restart, is hashed from its start.
 import { open } from 'node:fs/promises';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import type { FileHasher, HashRequest, PartialHash } from '../../storage/disk/hash.ts';

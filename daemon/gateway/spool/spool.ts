@@ -2,8 +2,8 @@
 //
 //   reserve ──▶ incoming/<id> ──fsync, hash──▶ row ──rename──▶ <id> ──publish──▶ acknowledged
 //
-// A start empties incoming/. An upload outside it is deleted only by `destroy`, for a stated reason, and never because it has no row.
-// A file that takes more than one request is staged first (staging.ts), and joins at `row`.
+// A start empties incoming/. An upload outside it is deleted only by `destroy`, for a stated reason, and never because
+// it has no row. A file that takes more than one request is staged first (staging.ts), and joins at `row`.
 
 import { randomBytes } from 'node:crypto';
 import { realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
@@ -29,9 +29,16 @@ import { HashPool } from '../../storage/disk/hash-pool.ts';
 import { type PieceIo, pieceIoFor } from '../../storage/disk/piece-io.ts';
 import type { ContentKey, Holder, LocalCopy } from '../../storage/local-content/holder.ts';
 import { IncrementalHasher } from './incremental-hasher.ts';
-import { diskFullError, FILE_BYTES_MIN, spoolFullError, RESERVATION_STEP_BYTES, UNSYNCED_SHARE, unsyncedQuotaError } from './quota.ts';
+import {
+  diskFullError,
+  FILE_BYTES_MIN,
+  RESERVATION_STEP_BYTES,
+  spoolFullError,
+  UNSYNCED_SHARE,
+  unsyncedQuotaError,
+} from './quota.ts';
 import { type Sender, type StagedFile, Staging } from './staging.ts';
-import { type Registrar, allocateRequestId } from './stored-requests.ts';
+import { allocateRequestId, type Registrar } from './stored-requests.ts';
 import { SyncedGroups } from './synced-groups.ts';
 import { UploadWriter } from './upload-writer.ts';
 
@@ -253,7 +260,10 @@ export class Spool implements Holder {
   }
 
   /** Writes an active upload's body to a new file, durably. @returns its manifest. */
-  async #receive(incoming: IncomingUpload, { id, path }: { id: string; path: string }): Promise<Uint8Array<ArrayBuffer>> {
+  async #receive(
+    incoming: IncomingUpload,
+    { id, path }: { id: string; path: string },
+  ): Promise<Uint8Array<ArrayBuffer>> {
     const { groupId, sizeBytes, signal, sender } = incoming;
     const active = this.#active.get(id)!;
     await using file = await open(path, 'wx+', 0o600);

@@ -169,7 +169,11 @@ export class Staging {
     return row;
   }
 
-  /** Stages a whole file durably, or nothing. @param sizeBytes null: not known before the end. @throws MtError DISK_FULL; as `body`. */
+  /**
+   * Stages a whole file durably, or nothing.
+   * @param sizeBytes null: not known before the end.
+   * @throws MtError DISK_FULL; as `body`.
+   */
   async receive(
     file: NewStagedFile,
     { sizeBytes, body, signal }: { sizeBytes: number | null; body: () => AsyncIterable<Buffer>; signal: AbortSignal },
@@ -214,8 +218,9 @@ export class Staging {
   }
 
   /**
-   * Appends to an open file that the caller holds, and reserves more if the body needs it. What has arrived is durable afterwards, also if
-   * the body was cut short. The offset that completes the file is left for the caller to flush, with its own next change.
+   * Appends to an open file that the caller holds, and reserves more if the body needs it. What has arrived is durable
+   * afterwards, also if the body was cut short. The offset that completes the file is left for the caller to flush,
+   * with its own next change.
    * @throws MtError DISK_FULL, NO_SUCH_FILE; as `body`; the signal's reason.
    */
   async append(id: string, body: AsyncIterable<Buffer>, signal: AbortSignal): Promise<void> {

@@ -40,7 +40,9 @@ export class StaleClaims {
         const release = hashes.filter((hash) => spool.withContent(group_id, hexOf(hash)).length === 0);
         if (release.length === 0) return;
         const changes = { release, evict: [], hold: [], proof: { asked_at: 0, confirmers: [] } };
-        await client.command('release_spooled', { user_id, group_id, ...changes }).catch(nullOn(...SPOOL_REFUSAL_CODES));
+        await client
+          .command('release_spooled', { user_id, group_id, ...changes })
+          .catch(nullOn(...SPOOL_REFUSAL_CODES));
       });
     }
     this.#checked.set(user_id, key);

@@ -1,5 +1,6 @@
-// Stranded uploads: acknowledged ones that the trackers no longer list for this gateway. The drain records them in a file, so that
-// `mt gateway --stranded` needs neither the trackers nor the database, and works whether or not the gateway runs.
+// Stranded uploads: acknowledged ones that the trackers no longer list for this gateway. The drain records them in a
+// file, so that `mt gateway --stranded` needs neither the trackers nor the database, and works whether or not the
+// gateway runs.
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { copyFile, lstat, mkdir, rename, rm } from 'node:fs/promises';

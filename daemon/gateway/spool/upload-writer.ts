@@ -1,8 +1,11 @@
-// Writes a request's body to a file of the spool. It flushes in the background, so that the network and the disk work at the same time.
+// Writes a request's body to a file of the spool. It flushes in the background, so that the network and the disk work
+// at the same time.
 import type { FileHandle } from 'node:fs/promises';
 import type { PieceIo } from '../../storage/disk/piece-io.ts';
 
-/** A flush begins after this many new bytes, once the previous flush has ended. So a crash loses at most twice as many. */
+/**
+ * A flush begins after this many new bytes, once the previous flush has ended. So a crash loses at most twice as many.
+ */
 export const FLUSH_BYTES = 16 * 1024 * 1024;
 
 interface WriterDeps {

@@ -33,7 +33,9 @@ export interface BatchRequest {
   /** The root of the requesting folder, and the hashes that it has just failed to find among its own files. */
   readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> };
   readonly signal: AbortSignal;
-  /** Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error. */
+  /**
+   * Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error.
+   */
   readonly onContent: (index: number, bytes: Uint8Array, content: FetchedContent) => void;
 }
 
@@ -41,7 +43,10 @@ export interface StagingRequest extends WantedContent {
   readonly groupId: string;
   /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
   readonly destination: string;
-  /** The destinations of unfinished transfers of the file's earlier versions, which are not running. The first that exists is continued. */
+  /**
+   * The destinations of unfinished transfers of the file's earlier versions, which are not running. The first that
+   * exists is continued.
+   */
   readonly predecessors?: readonly string[];
   /**
    * Called with the additional disk space that the transfer needs, before it writes anything. Throwing stops the

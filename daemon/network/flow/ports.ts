@@ -1,5 +1,6 @@
-// The interfaces between the data plane and the rest of the daemon. `Downloads` is for the control server, `DataPlaneEvents` for the session.
-// `DataPlanePorts` lists everything that the data plane needs; daemon.ts provides it.
+// The interfaces between the data plane and the rest of the daemon. `Downloads` is for the control server,
+// `DataPlaneEvents` for the session. `DataPlanePorts` lists everything that the data plane needs; daemon.ts provides
+// it.
 
 import type { KeyObject } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -132,7 +133,9 @@ export interface VersionStatus {
   readonly seenAtMs?: number;
 }
 
-/** What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN. */
+/**
+ * What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN.
+ */
 export interface TrackerPort {
   /** Returns a file's seeders and a ticket, for `file.version` or else the newest version. */
   locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;

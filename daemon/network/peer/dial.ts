@@ -15,8 +15,8 @@ import { diagnoseStalledHandshake } from '../../../codec/service/large-packets.t
 import { addressesOf, type PeerInfo } from '../../../codec/tracker/reach.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { SocketReader } from './connection/socket-reader.ts';
 import { PeerConnection } from './connection/peer-connection.ts';
+import { SocketReader } from './connection/socket-reader.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { HIGH_LATENCY_MS, ParallelStreams } from './parallel-streams.ts';
 
@@ -107,7 +107,11 @@ class Dial {
   #isOver = false;
   #helloSentAtMs = 0;
 
-  constructor(options: DialOptions, onConnected: (connection: PeerConnection) => void, onFailed: (error: MtError) => void) {
+  constructor(
+    options: DialOptions,
+    onConnected: (connection: PeerConnection) => void,
+    onFailed: (error: MtError) => void,
+  ) {
     this.#options = options;
     this.#onConnected = onConnected;
     this.#onFailed = onFailed;

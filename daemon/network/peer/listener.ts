@@ -1,5 +1,5 @@
-// Accepts peer connections: TLS handshake, hello, then admission by the `AdmissionGate`. Until admitted, a connection has tight
-// memory and time limits and learns nothing about any file.
+// Accepts peer connections: TLS handshake, hello, then admission by the `AdmissionGate`. Until admitted, a connection
+// has tight memory and time limits and learns nothing about any file.
 
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -5,8 +5,8 @@ import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Address } from '../../../codec/ids.ts';
 import { encodeJoin } from '../../../codec/peer/peer-messages.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { SocketReader } from './connection/socket-reader.ts';
 import type { PeerConnection } from './connection/peer-connection.ts';
+import { SocketReader } from './connection/socket-reader.ts';
 
 /** The round trip from which parallel streams are used. Below it, one socket is as fast. */
 export const HIGH_LATENCY_MS = 80;

@@ -15,12 +15,26 @@ import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.t
 import type { IntervalScheduler } from '../../../codec/wire/keep-alive.ts';
 import type { EventOf, Params, Result } from '../../../codec/wire/rpc.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
-import { type RetryState, deadlineErrorOf } from './attempts.ts';
+import { deadlineErrorOf, type RetryState } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import { openStreamToTracker, explainUnsupportedMethod, probeTracker, requireKnownFields, type TrackerConnection } from './dial-tracker.ts';
+import {
+  explainUnsupportedMethod,
+  openStreamToTracker,
+  probeTracker,
+  requireKnownFields,
+  type TrackerConnection,
+} from './dial-tracker.ts';
 import { isRetryable, outcomeUnknown } from './errors.ts';
 import { KnownTunnels } from './known-tunnels.ts';
-import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withoutNewerParams, adaptParamsToVersion } from './listing.ts';
+import {
+  adaptParamsToVersion,
+  type Page,
+  type ReadParams,
+  type RowsOf,
+  rowsIn,
+  untilSent,
+  withoutNewerParams,
+} from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import type { Route } from './routes.ts';
 import { withLocalSuggestion } from './suggestions.ts';
@@ -159,7 +173,10 @@ export class TrackerClient {
     const { current } = this.#connector;
     if (current?.hello.number === tracker) return openStreamToTracker(current, signal);
     const addresses = this.members().flatMap(({ number, address }) => (number === tracker ? [address] : []));
-    return openStreamToTracker(await probeTracker(addresses, { identity: this.identity, trust: this.trust, signal }), signal);
+    return openStreamToTracker(
+      await probeTracker(addresses, { identity: this.identity, trust: this.trust, signal }),
+      signal,
+    );
   }
 
   /** Moves on to another tracker, if one is known. */
@@ -360,7 +377,8 @@ export class TrackerClient {
 
   async #takeId(attempts: RetryState): Promise<{ ids: RequestIds; seq: number }> {
     const others = this.#requests;
-    const registering = others ?? this.#read('register_client', {}, attempts).then((made) => new RequestIds(made.client_id));
+    const registering =
+      others ?? this.#read('register_client', {}, attempts).then((made) => new RequestIds(made.client_id));
     this.#requests = registering;
     try {
       const ids = await registering;
@@ -426,7 +444,8 @@ export class TrackerClient {
     try {
       return await this.#connector.connection(signal, attempts.isUrgent);
     } catch (error) {
-      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw deadlineErrorOf(attempts, this.connectionError);
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted)
+        throw deadlineErrorOf(attempts, this.connectionError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);
       throw error;
     }

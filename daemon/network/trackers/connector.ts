@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../../codec/backoff.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../codec/ids.ts';
-import { dialFirst, bestDialErrorOf, isPermanentDialError } from './dial-first.ts';
+import { bestDialErrorOf, dialFirst, isPermanentDialError } from './dial-first.ts';
 import { type DialOptions, dialTracker, type TrackerConnection } from './dial-tracker.ts';
 import { withLivenessCheck } from './liveness.ts';
 import type { Route } from './routes.ts';
@@ -229,7 +229,8 @@ export class TrackerConnector {
   #dial(tunnels: readonly Route[], signal: AbortSignal): ReturnType<typeof dialFirst> {
     const { identity, trust, every } = this.#options;
     const { timeoutFactor } = this;
-    // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to begin one.
+    // A second handshake doubles the load on trackers that are only busy, so a daemon that nobody waits for is slow to
+    // begin one.
     const hedgeMs = (this.#isUrgent ? timeoutFactor : this.#pace) * HEDGE_MS;
     const queueTimeoutFactor = this.#pace > 1 ? QUEUE_TIMEOUT_FACTOR : timeoutFactor;
     return dialFirst({
@@ -262,7 +263,10 @@ export class TrackerConnector {
     }
   }
 
-  /** Publishes the connection and waits for its end. @returns the direct connection that replaces it, if there is one. */
+  /**
+   * Publishes the connection and waits for its end.
+   * @returns the direct connection that replaces it, if there is one.
+   */
   async #hold(connection: TrackerConnection): Promise<TrackerConnection | null> {
     const ended = new AbortController();
     const direct = connection.address.tunnel

@@ -59,7 +59,8 @@ export function isPermanentDialError(error: MtError): boolean {
 /** Returns the most informative error of a failed round. */
 export function bestDialErrorOf(errors: readonly MtError[], addresses: readonly Address[]): MtError {
   const telling =
-    errors.find(isPermanentDialError) ?? errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));
+    errors.find(isPermanentDialError) ??
+    errors.find(({ reason }) => hasCause(reason, 'large_packets', 'local_network'));
   if (telling) return telling;
   const refused = errors.find((error) => error instanceof TunnelRefused);
   const message = `No tracker can be reached (${addresses.map(formatAddress).join(', ')})`;

@@ -20,7 +20,8 @@ export async function withLivenessCheck<T>(
 ): Promise<T> {
   let isOver = false;
   const check = (pingedAtMs: number): void => {
-    if (!isOver && rpc.isOpen && rpc.receivedAtMs < pingedAtMs) onSilent(new MtError('CLOSED', 'The tracker went silent'));
+    if (!isOver && rpc.isOpen && rpc.receivedAtMs < pingedAtMs)
+      onSilent(new MtError('CLOSED', 'The tracker went silent'));
   };
   let timer = setTimeout(() => {
     const pingedAtMs = performance.now();

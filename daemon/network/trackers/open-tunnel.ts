@@ -1,5 +1,5 @@
-// Opens a stream to a tracker through a WebSocket at its gateway. The gateway's certificate is not checked and gets no secret: the TLS
-// inside is pinned. HTTP and `ws` are loaded on demand, since most daemons never need them.
+// Opens a stream to a tracker through a WebSocket at its gateway. The gateway's certificate is not checked and gets no
+// secret: the TLS inside is pinned. HTTP and `ws` are loaded on demand, since most daemons never need them.
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';

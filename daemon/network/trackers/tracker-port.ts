@@ -30,7 +30,11 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
       await client.command('begin_download', { ...fileParamsOf(file), manifest_hash }, options);
     },
     dropCopy: async (file, manifestHash, options) => {
-      await client.command('drop_copy', { ...fileParamsOf(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
+      await client.command(
+        'drop_copy',
+        { ...fileParamsOf(file), manifest_hash: Uint8Array.from(manifestHash) },
+        options,
+      );
     },
     checkBearers: async (bearers, options) =>
       (await client.read('check_holders', bearerParamsOf(bearers), options)).standings,

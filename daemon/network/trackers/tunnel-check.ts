@@ -1,4 +1,5 @@
-// Tries the server's tunnel for `mt doctor`, so that a reverse proxy without WebSockets is noticed before a member depends on it.
+// Tries the server's tunnel for `mt doctor`, so that a reverse proxy without WebSockets is noticed before a member
+// depends on it.
 import type { TrackerClient } from './client.ts';
 import { probeTracker } from './dial-tracker.ts';
 import { TunnelRefused } from './open-tunnel.ts';

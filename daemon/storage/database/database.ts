@@ -131,7 +131,8 @@ const MIGRATIONS: readonly string[] = [
      settings TEXT NOT NULL,    -- JSON: folder-records.ts
      UNIQUE (user_id, group_id, path)
    ) STRICT;`,
-  // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and stopped_files.
+  // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and
+  // stopped_files.
   `INSERT OR IGNORE INTO folders
      SELECT lower(hex(randomblob(16))), k.user_id, k.group_id, k.path, k.inode, json_object(
        'mode', iif(w.path IS NULL, 'receive', 'two-way'),
@@ -173,7 +174,8 @@ export function openDaemonDatabase(path: string): Sqlite {
 export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite {
   const db = new Database(path);
   try {
-    // WAL shares its index through a mapped file, which network file systems do not support. Locked exclusively, it uses the heap.
+    // WAL shares its index through a mapped file, which network file systems do not support. Locked exclusively, it
+    // uses the heap.
     if (mayBeRemote(path)) db.pragma('locking_mode = EXCLUSIVE');
     db.pragma('journal_mode = WAL');
     db.pragma('foreign_keys = ON');

@@ -1,8 +1,8 @@
 // The table `earlier_copies`: local copies of earlier versions and of removed files.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { ServableShare } from './share-table.ts';
 import { type Sqlite, syncDatabase, withoutFsync } from './database.ts';
+import type { ServableShare } from './share-table.ts';
 
 /** A copy without its manifest, which is large. */
 export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {

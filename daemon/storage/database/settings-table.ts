@@ -59,7 +59,9 @@ export const SETTINGS = {
   gateway: v.strictObject({ url: v.nullable(v.string()), cluster_key: fingerprintSchema }),
   /** The tunnel's URL as the trackers last advertised it, and the last URL that worked. */
   tunnels: v.strictObject({ told: v.nullable(v.string()), used: v.nullable(v.string()) }),
-  /** The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them. */
+  /**
+   * The HTTP proxy and the hosts that it is not used for, or ''. `from_env`: both, as the environment last had them.
+   */
   proxy: v.strictObject({ url: v.string(), exceptions: v.string(), from_env: v.string() }),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),

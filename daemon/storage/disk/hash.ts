@@ -2,7 +2,8 @@
 // ahead into shared memory, and the thread pool hashes. Files wait in a fastq queue.
 //
 //   read chunk ──▶ slot ──▶ thread of this file: whole SHA-1, in order
-//                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are done
+//                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are
+//                      done
 import { hash } from 'node:crypto';
 import * as fastq from 'fastq';
 import { type Manifest, ROW_SIZE } from '../../../codec/content/manifest.ts';
@@ -63,7 +64,8 @@ export class FileHasher {
 
   /**
    * Reads the file once and returns its manifest.
-   * @throws MtError INVALID_ARGUMENT when the file became shorter meanwhile, CANCELLED when `signal` aborts, PERMISSION when it cannot be read.
+   * @throws MtError INVALID_ARGUMENT when the file became shorter meanwhile, CANCELLED when `signal` aborts, PERMISSION
+   * when it cannot be read.
    */
   hash(request: HashRequest): Promise<Manifest> {
     // A round trip to a thread costs more than hashing one small piece.
@@ -80,7 +82,10 @@ export class FileHasher {
     return { task: this.#pool.nextTask(), threads: this.#pool.threads(), rows: [], hashedBytes: 0 };
   }
 
-  /** Hashes whole pieces before `endBytes`. They must not change afterwards. @throws as `hash`; then only `forget` may follow. */
+  /**
+   * Hashes whole pieces before `endBytes`. They must not change afterwards.
+   * @throws as `hash`; then only `forget` may follow.
+   */
   advance(partial: PartialHash, request: HashRequest, endBytes: number): Promise<void> {
     const stepBytes = Math.max(CHUNK_SIZE, pieceSizeFor(request.sizeBytes));
     return this.#queue.push(() => this.#hashUpTo(partial, request, endBytes - (endBytes % stepBytes)));

@@ -23,7 +23,8 @@ async function isLinked(path: string, name: string): Promise<boolean> {
 
 /**
  * Gives a finished `.part` file its final name, in the same directory.
- * @param force whether it may replace a file of that name; without it, one that appeared meanwhile is never overwritten.
+ * @param force whether it may replace a file of that name; without it, one that appeared meanwhile is never
+ * overwritten.
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND
  */
 export async function moveIntoPlace(

@@ -206,14 +206,22 @@ async function writeSmall(
  * Returns the part file's descriptor if the range is all in it, so that the thread reads it directly. Otherwise the
  * bytes.
  */
-async function bytesFor({ fd, basisFiles }: ContentOrigin, position: number, size: number): Promise<number | Uint8Array> {
+async function bytesFor(
+  { fd, basisFiles }: ContentOrigin,
+  position: number,
+  size: number,
+): Promise<number | Uint8Array> {
   if (!basisFiles || basisFiles.isAllInFile(position, size)) return fd;
   const bytes = new Uint8Array(size);
   await basisFiles.readAny(bytes, position);
   return bytes;
 }
 
-async function makeBatch(from: number | Uint8Array, staging: DirectoryHandle, files: readonly PlannedEntry[]): Promise<void> {
+async function makeBatch(
+  from: number | Uint8Array,
+  staging: DirectoryHandle,
+  files: readonly PlannedEntry[],
+): Promise<void> {
   const paths = files.map(({ path }) => path);
   const sizes = new Float64Array(files.map(({ size }) => size));
   const modes = new Uint16Array(files.map(({ mode }) => mode));

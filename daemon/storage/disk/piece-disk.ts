@@ -12,7 +12,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RUN_PIECES_MAX } from '../../../codec/limits.ts';
 import { JobThread } from '../../base/system/job-thread.ts';
 import { ASYNC_IO, type PieceIo } from './piece-io.ts';
-import { type HashAlgorithm, type PieceJobResult, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import { type HashAlgorithm, type PieceJob, type PieceJobResult, PieceJobs } from './piece-jobs.ts';
 import type { Slot, SlotPool } from './slots.ts';
 
 const MIB = 1024 * 1024;

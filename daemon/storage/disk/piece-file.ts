@@ -103,7 +103,9 @@ export class PieceFile {
     } catch (error) {
       await handle?.close();
       if (isMtError(error)) throw error;
-      throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? partMissingError(partPath) : fileError(error, partPath);
+      throw (error as NodeJS.ErrnoException).code === 'ENOENT'
+        ? partMissingError(partPath)
+        : fileError(error, partPath);
     }
   }
 

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { lowerThreadPriority } from '../../../codec/system/process/processes.ts';
 import { SYNC_IO } from './piece-io.ts';
-import { type PieceJobResult, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import { type PieceJob, type PieceJobResult, PieceJobs } from './piece-jobs.ts';
 
 const port = parentPort!;
 const jobs = new PieceJobs(workerData as SharedArrayBuffer);

@@ -1,6 +1,6 @@
 // Lets a download read unchanged pieces from the old local copy (its basis) instead of copying them. Updating a large
 // directory thus writes, and needs space for, only what changed.
-import type { RunningHash, PieceDisk } from './piece-disk.ts';
+import type { PieceDisk, RunningHash } from './piece-disk.ts';
 
 /** The size of one read and one hash job. */
 const CHUNK_SIZE = 1024 * 1024;

@@ -28,7 +28,11 @@ export interface PackedTree {
  * Reads the tree document of a packed content.
  * @throws MtError PROTOCOL if the publisher's document is invalid or does not describe this content.
  */
-export async function readTreeDocument({ fd, size, treeSize }: PackedTree): Promise<{ document: Uint8Array; tree: Tree }> {
+export async function readTreeDocument({
+  fd,
+  size,
+  treeSize,
+}: PackedTree): Promise<{ document: Uint8Array; tree: Tree }> {
   const document = Buffer.alloc(treeSize);
   await readFully(fd, document, 0);
   const tree = decodeTree(document);

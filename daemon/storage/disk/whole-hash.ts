@@ -3,7 +3,7 @@
 //
 //   pieces   # # # # . # # .        next = 4: pieces 5 and 6 wait on the disk until 4 is verified
 import assert from 'node:assert';
-import type { RunningHash, PieceDisk } from './piece-disk.ts';
+import type { PieceDisk, RunningHash } from './piece-disk.ts';
 import type { PieceFile } from './piece-file.ts';
 import { ReadHasher } from './referenced-content.ts';
 import type { Slot } from './slots.ts';

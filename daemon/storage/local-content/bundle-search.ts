@@ -1,5 +1,6 @@
-// Finds a file inside the bundles on this computer (directories that were shared as one item). A bundle has no hash for each of its files,
-// so those of the right size are read. Only this user gets them: the trackers do not count them as copies.
+// Finds a file inside the bundles on this computer (directories that were shared as one item). A bundle has no hash for
+// each of its files, so those of the right size are read. Only this user gets them: the trackers do not count them as
+// copies.
 
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
@@ -12,7 +13,7 @@ import { TREE_ENTRIES_MAX } from '../../../codec/limits.ts';
 import { getOrInsert } from '../../../codec/maps.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import { type IndexedFile, readTreeIndex } from '../disk/tree/tree-index.ts';
-import type { Holder, LocalCopy, HashedFile } from './holder.ts';
+import type { HashedFile, Holder, LocalCopy } from './holder.ts';
 import { readRange } from './read-range.ts';
 
 /** The maximum number of files read for one content. Those whose path fits its name come first. */
@@ -29,7 +30,10 @@ export class BundleSearch {
   readonly #holders: readonly Holder[];
   /** Cached indexes, by the bundle's path. */
   readonly #indexes = new LRUCache<string, { tree: Uint8Array; bySize: Map<number, IndexedFile[]> }>(INDEXES);
-  /** The SHA-256 of the pieces that were read, by position and size, so that files of one size are read once for all contents. */
+  /**
+   * The SHA-256 of the pieces that were read, by position and size, so that files of one size are read once for all
+   * contents.
+   */
   readonly #hashes = new WeakMap<IndexedFile, Map<string, Buffer>>();
 
   constructor(holders: readonly Holder[]) {

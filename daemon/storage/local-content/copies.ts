@@ -8,7 +8,7 @@ import { sameFile } from '../../base/system/file-identity.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { BundleSearch } from './bundle-search.ts';
-import type { CopyClaim, ContentKey, Holder, LocalCopy, HashedFile, CopyPurpose } from './holder.ts';
+import type { ContentKey, CopyClaim, CopyPurpose, HashedFile, Holder, LocalCopy } from './holder.ts';
 
 /** Copies that one read or download tries. Each holds a descriptor, and a content may have thousands. */
 const TRIED_MAX = 8;
@@ -69,10 +69,14 @@ export class LocalCopies {
   }
 
   /**
-   * Opens the copies that are unchanged, one at a time, and reports the others. The caller closes each file that it takes.
+   * Opens the copies that are unchanged, one at a time, and reports the others. The caller closes each file that it
+   * takes.
    * @throws MtError OVERLOADED if the disk or the system refuses at the moment.
    */
-  async *open(content: ContentKey, purpose: CopyPurpose): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
+  async *open(
+    content: ContentKey,
+    purpose: CopyPurpose,
+  ): AsyncGenerator<{ copy: LocalCopy; file: PieceFile }, undefined> {
     let count = 0;
     for (const found of this.find(content, purpose)) {
       for (let copy: LocalCopy | null = found; copy; ) {

@@ -1,5 +1,5 @@
-// The interface of everything on this computer that stores a group's content: the share registry, the folders with their archives, and a
-// gateway's spool.
+// The interface of everything on this computer that stores a group's content: the share registry, the folders with
+// their archives, and a gateway's spool.
 import type { FileIdentity } from '../../base/system/file-identity.ts';
 
 /** Who gets the bytes: this daemon's user, or another daemon. */
@@ -25,7 +25,9 @@ export interface HashedFile extends FileIdentity {
 }
 
 export interface LocalCopy extends HashedFile {
-  /** `path` as a root without symlinks, and the names below it with `/` between them. null if `path` may have symlinks. */
+  /**
+   * `path` as a root without symlinks, and the names below it with `/` between them. null if `path` may have symlinks.
+   */
   readonly within: { readonly root: string; readonly relative: string } | null;
   /** A bitfield of the pieces that a scrub found corrupt. */
   readonly corrupt?: Uint8Array | null;

@@ -36,7 +36,8 @@ export async function chooseVersion(
   // A removed file may still be fetched by version.
   const newest = await (requested === null ? locating : locating!.catch(nullOn('NO_SUCH_FILE')));
   const isRemoved = newest === null && requested !== null;
-  const isEarlier = isRemoved || (newest !== null && requested !== null && requested !== (newest.located.file.version ?? 1));
+  const isEarlier =
+    isRemoved || (newest !== null && requested !== null && requested !== (newest.located.file.version ?? 1));
   const wanted = isEarlier ? await locate(trackers, { ...file, version: requested }, timeout_ms) : newest;
   const isHere = !wanted || shares.find(file, wanted.located.file.manifest_hash) !== null;
   const isUpdate = copy !== null && !isEarlier && (await isVersionOf(copy, newest!.located, wasVersion!));

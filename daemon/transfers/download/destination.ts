@@ -8,7 +8,7 @@ import { MtError, withCommand } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
-import { rethrowAsFileError, fileError } from '../../base/system/disk-error.ts';
+import { fileError, rethrowAsFileError } from '../../base/system/disk-error.ts';
 
 /** Where the finished file goes. */
 export interface Destination {

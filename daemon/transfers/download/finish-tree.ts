@@ -22,14 +22,14 @@ import {
   moveTreeIntoPlace,
   removeStaging,
   requireSameHardLinks,
-  type UnpackDirectory,
   syncTree,
+  type UnpackDirectory,
   type UnpackedTree,
   unpackTree,
 } from '../../storage/disk/unpack.ts';
-import { withDownloadDirectory, removePart, replacedError } from '../fetch/directory.ts';
+import { removePart, replacedError, withDownloadDirectory } from '../fetch/directory.ts';
 import { findSpaceProblem } from '../fetch/space.ts';
-import { blamingPublisher, treeDocumentOf, isDirectory, packedTreeOf } from '../fetch/swarm/packed-tree.ts';
+import { blamingPublisher, isDirectory, packedTreeOf, treeDocumentOf } from '../fetch/swarm/packed-tree.ts';
 import { matchesManifest } from './old-content.ts';
 import { removeOldVersion } from './replace.ts';
 
@@ -66,7 +66,9 @@ export async function requireHardLinksUnchanged(record: DownloadRecord, unpacked
 
 /** Renames the unpacked directory to its destination. @throws MtError DESTINATION_EXISTS, PERMISSION, PATH_NOT_FOUND */
 export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
-  await withDownloadDirectory(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
+  await withDownloadDirectory(record, (place) =>
+    moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)),
+  );
 }
 
 /** Removes a partly unpacked directory, if it is still at its path. */
@@ -133,7 +135,9 @@ export async function recheckTree(record: DownloadRecord, mapPath: string, log: 
 
 /** Renames a finished directory that may be damaged to a hidden name. */
 export async function setTreeAside(record: DownloadRecord): Promise<void> {
-  await withDownloadDirectory(record, (place) => rename(place.at(basename(record.destination)), place.at(damagedDirectoryName())));
+  await withDownloadDirectory(record, (place) =>
+    rename(place.at(basename(record.destination)), place.at(damagedDirectoryName())),
+  );
 }
 
 async function isRight(record: DownloadRecord): Promise<boolean> {

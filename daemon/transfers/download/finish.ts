@@ -17,7 +17,7 @@ import type { PieceDisk } from '../../storage/disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../../storage/disk/piece-file.ts';
 import { BasisChanged } from '../../storage/disk/referenced-content.ts';
 import { requireFreeDestination, type UnpackedTree } from '../../storage/disk/unpack.ts';
-import { withDownloadDirectory, removePart, replacedError } from '../fetch/directory.ts';
+import { removePart, replacedError, withDownloadDirectory } from '../fetch/directory.ts';
 import { checkPieces, openPartFile } from '../fetch/part-file.ts';
 import type { OpenDownload } from '../fetch/swarm/open-download.ts';
 import { isDirectory } from '../fetch/swarm/packed-tree.ts';
@@ -25,15 +25,15 @@ import type { DownloadContext } from './context.ts';
 import {
   flushTree,
   giveTreeFinalName,
-  unpackDirectoryName,
   recheckTree,
   requireHardLinksUnchanged,
   shareOfTree,
+  unpackDirectoryName,
   unpackDownload,
 } from './finish-tree.ts';
 import { earlierVersionStateOf } from './newer-version.ts';
 import { ctimeOf, hasRecordedContent } from './old-content.ts';
-import { type EarlierVersionState, mayReplace, replaceDestination, removeOldVersion } from './replace.ts';
+import { type EarlierVersionState, mayReplace, removeOldVersion, replaceDestination } from './replace.ts';
 import type { DownloadState } from './state.ts';
 
 type Whole = Pick<OpenDownload, 'file' | 'hash' | 'references'>;
@@ -176,7 +176,8 @@ export async function giveFinalName(
   if (isDone) return await removePart(record).then(() => null);
   const mustMoveAside =
     earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
-  if (mustMoveAside) return await replaceDestination(record, earlier, basename(record.partPath), () => nameFile(record, false));
+  if (mustMoveAside)
+    return await replaceDestination(record, earlier, basename(record.partPath), () => nameFile(record, false));
   await nameFile(record, record.force || earlier === 'untouched');
   return null;
 }

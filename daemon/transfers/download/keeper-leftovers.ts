@@ -12,7 +12,7 @@ import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadContext } from './context.ts';
 import { isInPlace } from './finish.ts';
 import { discardStaging } from './finish-tree.ts';
-import { restoreOldVersion, removeOldVersion } from './replace.ts';
+import { removeOldVersion, restoreOldVersion } from './replace.ts';
 
 type Context = Pick<DownloadContext, 'table' | 'mapPath' | 'log'>;
 

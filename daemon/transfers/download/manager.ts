@@ -8,9 +8,9 @@ import { MtError, notLoggedIn, withCommand } from '../../../codec/errors.ts';
 import { type FileRef, userFileKey } from '../../../codec/ids.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type {
-  DownloadResult,
   DownloadCallOptions,
   DownloadRequest,
+  DownloadResult,
   Downloads,
   LocatedFile,
   VersionStatus,
@@ -22,13 +22,19 @@ import { locate } from '../fetch/locating.ts';
 import { noSourceError } from '../fetch/reasons.ts';
 import { requireSupportedNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
-import { downloadResultOf, destinationBusyError, storedError } from './results.ts';
 import { chooseVersion } from './choose-version.ts';
 import type { DownloadContext } from './context.ts';
-import { type Destination, type EarlierCopy, resolvesToDestination, createPartFile, resolveDestination } from './destination.ts';
+import {
+  createPartFile,
+  type Destination,
+  type EarlierCopy,
+  resolveDestination,
+  resolvesToDestination,
+} from './destination.ts';
 import { Download } from './download.ts';
 import { isFinishing, isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
+import { destinationBusyError, downloadResultOf, storedError } from './results.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */
@@ -222,7 +228,8 @@ export class DownloadManager implements Managed {
     { destination, existing, earlier, located, manifest }: Beginning,
   ): Promise<Download> {
     const content = decodeManifest(manifest);
-    if (content.treeSize !== undefined && destination.path !== earlier?.path) await requireFreeDestination(destination.path);
+    if (content.treeSize !== undefined && destination.path !== earlier?.path)
+      await requireFreeDestination(destination.path);
     await requireSupportedNames(destination.directory, destination.path, [
       destination.name,
       ...this.#namesBeside(destination.path),

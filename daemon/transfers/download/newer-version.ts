@@ -63,7 +63,10 @@ export async function switchToNewerVersion(
  * Classifies what is at the destination: an earlier version, or this one, fetched again. A download of an earlier
  * version replaces nothing.
  */
-export async function earlierVersionStateOf(record: DownloadRecord, ports: DataPlanePorts): Promise<EarlierVersionState> {
+export async function earlierVersionStateOf(
+  record: DownloadRecord,
+  ports: DataPlanePorts,
+): Promise<EarlierVersionState> {
   if (!record.isEarlier && (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))))
     return 'untouched';
   // Even --force does not destroy bytes in a folder that the group never received.

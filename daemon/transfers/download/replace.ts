@@ -13,7 +13,7 @@ import { exists } from '../../base/system/exists.ts';
 import { findInsecureAncestor } from '../../base/system/other-users.ts';
 import type { DownloadRecord } from '../../storage/database/download-table.ts';
 import { removeStaging } from '../../storage/disk/unpack.ts';
-import { withDownloadDirectory, replacedError } from '../fetch/directory.ts';
+import { replacedError, withDownloadDirectory } from '../fetch/directory.ts';
 
 /**
  * The mode that tags a directory for deletion. Another user with write access to the parent could rename one of our

@@ -36,8 +36,8 @@ export interface SwarmRequest extends FetchTarget {
   /** The reference by which the trackers locate the content. */
   readonly versionRef: VersionRef;
   /**
-   * `newest`: a user's download, which follows a newer version. `earlier`: one that does not. `staged`: a folder's, which yields to users'
-   * downloads and needs no whole-file SHA-1.
+   * `newest`: a user's download, which follows a newer version. `earlier`: one that does not. `staged`: a folder's,
+   * which yields to users' downloads and needs no whole-file SHA-1.
    */
   readonly kind: 'newest' | 'earlier' | 'staged';
   readonly mapPath: string;

@@ -11,8 +11,13 @@ import type { FetchTarget } from './context.ts';
  * Runs `work` with a handle on the download's directory.
  * @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws.
  */
-export async function withDownloadDirectory<T>({ partPath }: FetchTarget, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
-  const place = await DirectoryHandle.reopen({ path: dirname(partPath), inode: null }).catch(rethrowAsFileError(partPath));
+export async function withDownloadDirectory<T>(
+  { partPath }: FetchTarget,
+  work: (place: DirectoryHandle) => Promise<T>,
+): Promise<T> {
+  const place = await DirectoryHandle.reopen({ path: dirname(partPath), inode: null }).catch(
+    rethrowAsFileError(partPath),
+  );
   return await work(place).finally(() => place.close());
 }
 

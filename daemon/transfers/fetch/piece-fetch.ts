@@ -10,7 +10,7 @@ import { Bitfield } from '../../pieces/bitfield.ts';
 import { PieceFile } from '../../storage/disk/piece-file.ts';
 import type { FetchContext } from './context.ts';
 import { explainStall } from './reasons.ts';
-import { swarmSinkOf, Sources } from './sources.ts';
+import { Sources, swarmSinkOf } from './sources.ts';
 import { findSpaceProblem } from './space.ts';
 
 const CHECK_INTERVAL_MS = 250;

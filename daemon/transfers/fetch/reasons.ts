@@ -1,6 +1,6 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
 
-import { pickCause, hasCause, withCause } from '../../../codec/causes/causes.ts';
+import { hasCause, pickCause, withCause } from '../../../codec/causes/causes.ts';
 import { unreachableHoldersReason } from '../../../codec/causes/unreached.ts';
 import { MtError, type Reason, withCommand } from '../../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../../codec/service/large-packets.ts';

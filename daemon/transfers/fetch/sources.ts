@@ -277,7 +277,15 @@ export class Sources {
   }
 
   #dial(source: Source, ticket: Uint8Array): void {
-    const { file, manifestHash, onConnected, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
+    const {
+      file,
+      manifestHash,
+      onConnected,
+      isBulk = false,
+      isForRanges = false,
+      takesRuns = false,
+      have,
+    } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
     // An open connection stays in use while a direct route is tried.

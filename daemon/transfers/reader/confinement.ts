@@ -22,7 +22,9 @@ const confinable = new Set<string>();
 
 /** Returns the command that runs `command` confined to its working directory. */
 export function confinedCommand(command: readonly string[]): [string, ...string[]] {
-  const worker = ownProgramArgument('confine-worker', () => fileURLToPath(workerUrl('confine-worker', import.meta.url)));
+  const worker = ownProgramArgument('confine-worker', () =>
+    fileURLToPath(workerUrl('confine-worker', import.meta.url)),
+  );
   return [process.execPath, worker, ...command];
 }
 

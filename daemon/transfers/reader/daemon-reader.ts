@@ -1,5 +1,5 @@
-// The reader as the daemon uses it: for the one user who is logged in, with a cache in the data directory that follows that user's
-// memberships.
+// The reader as the daemon uses it: for the one user who is logged in, with a cache in the data directory that follows
+// that user's memberships.
 import type { Logger } from 'pino';
 import { MtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';

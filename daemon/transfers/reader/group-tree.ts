@@ -1,5 +1,6 @@
-// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A symlink is what it leads to,
-// and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
+// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a
+// directory. A symlink is what it leads to, and does not exist if it dangles, leaves the root, or leads to a directory
+// that contains it, since a tree with a cycle has no end.
 import { posix } from 'node:path';
 import {
   type ByteRange,

@@ -5,7 +5,10 @@ import { versionParamsOf } from '../../network/trackers/tracker-port.ts';
 import type { GroupPath, PathPort } from './ports.ts';
 
 /** Builds the reader's view of the trackers' tree. The option `detailed` is as in codec/tracker/path-rpc.ts. */
-export function makePathPort(client: Pick<TrackerClient, 'read'>, options: { readonly detailed?: true } = {}): PathPort {
+export function makePathPort(
+  client: Pick<TrackerClient, 'read'>,
+  options: { readonly detailed?: true } = {},
+): PathPort {
   const ofPath = ({ groupId, path, revision }: GroupPath) => ({ group_id: groupId, path, revision, ...options });
   return {
     findEntry: (at, wait) => client.read('find_entry', ofPath(at), wait),

@@ -1,5 +1,5 @@
-// What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that one reader, with one
-// cache and one memory budget, can serve many sessions.
+// What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that
+// one reader, with one cache and one memory budget, can serve many sessions.
 import type { PathRow, RemoteHolderRow } from '../../../codec/tracker/path-rpc.ts';
 import type { VersionRef } from '../../network/flow/ports.ts';
 import type { FetchContext } from '../fetch/context.ts';
@@ -20,7 +20,11 @@ export interface GroupPath {
 /** The reads of codec/tracker/path-rpc.ts. */
 export interface PathPort {
   findEntry(at: GroupPath, wait: ReadOptions): Promise<{ revision: number; entry: PathRow | null }>;
-  listDirectory(at: GroupPath, from: string | null, wait: ReadOptions): Promise<{ entries: PathRow[]; next: string | null }>;
+  listDirectory(
+    at: GroupPath,
+    from: string | null,
+    wait: ReadOptions,
+  ): Promise<{ entries: PathRow[]; next: string | null }>;
   listHolders(file: VersionRef, wait: ReadOptions): Promise<RemoteHolderRow[]>;
 }
 

@@ -1,4 +1,5 @@
-// Empties the cache of purged contents. It drops every content that the trackers no longer know, since nobody could read that one anyway.
+// Empties the cache of purged contents. It drops every content that the trackers no longer know, since nobody could
+// read that one anyway.
 import { MtError } from '../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';

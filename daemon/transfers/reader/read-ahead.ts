@@ -1,5 +1,5 @@
-// Passes consecutive slices to a consumer while later ones load. It owns the memory of all reads: each has one slice of its own, and they
-// share a budget for what they read ahead. It knows nothing of where slices come from.
+// Passes consecutive slices to a consumer while later ones load. It owns the memory of all reads: each has one slice of
+// its own, and they share a budget for what they read ahead. It knows nothing of where slices come from.
 
 import { getOrInsert } from '../../../codec/maps.ts';
 import type { SliceSpan } from './slices.ts';
@@ -11,9 +11,14 @@ const AHEAD_BYTES_MAX = 32 * MIB;
 const WINDOW_BYTES_FIRST = MIB;
 /** The largest window: 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES_MAX = 16 * MIB;
-/** A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when a faster read needs the memory. */
+/**
+ * A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when a faster read needs
+ * the memory.
+ */
 const SLOW_CONSUMER_MS = 1_000;
-/** Idle buffers are reused, which saves the page faults of new ones, and released when no read has ended for this long. */
+/**
+ * Idle buffers are reused, which saves the page faults of new ones, and released when no read has ended for this long.
+ */
 const IDLE_MS = 5_000;
 
 /** How much a read wants a slice that is still loading. */

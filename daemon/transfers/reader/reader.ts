@@ -12,7 +12,7 @@ import { locate } from '../fetch/locating.ts';
 import { Bans } from './bans.ts';
 import { LocalFiles } from './local-files.ts';
 import { OpenContent } from './open-content.ts';
-import { type ContentRef, type ReadAccess, versionRefOf, type ReadOptions } from './ports.ts';
+import { type ContentRef, type ReadAccess, type ReadOptions, versionRefOf } from './ports.ts';
 import { ReadAhead } from './read-ahead.ts';
 import type { CachedContent, SliceCache } from './slice-cache.ts';
 import { SliceLoader } from './slice-loader.ts';
@@ -25,9 +25,15 @@ const LINGER_MS = 5_000;
  * open for each.
  */
 const LINGERING_MAX = 8;
-/** The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within the timeout. */
+/**
+ * The share of the timeout that a read waits for a seeder. The rest is for naming the holders, so that it fails within
+ * the timeout.
+ */
 const SEEDER_WAIT_SHARE = 0.8;
-/** A range of more than half the cache would only evict everything else, and then itself. This much of its start is cached. */
+/**
+ * A range of more than half the cache would only evict everything else, and then itself. This much of its start is
+ * cached.
+ */
 const SCAN_CACHED_BYTES = 16 * 1024 * 1024;
 /** Starting the verifying thread costs as much as hashing this many bytes. */
 const LONG_READ_BYTES_MIN = 64 * 1024 * 1024;
@@ -72,7 +78,10 @@ export class Reader {
     return this.#using(access, ref, wait, async ({ content }) => content.manifest);
   }
 
-  /** Runs `work` if the session may read the content now. Its signal is aborted when that right ends, or the content is dropped. */
+  /**
+   * Runs `work` if the session may read the content now. Its signal is aborted when that right ends, or the content is
+   * dropped.
+   */
   whileAllowed<T>(
     access: ReadAccess,
     ref: ContentRef,
@@ -138,7 +147,12 @@ export class Reader {
     }
   }
 
-  async #using<T>(access: ReadAccess, ref: ContentRef, wait: ReadOptions, use: (opened: Opened) => Promise<T>): Promise<T> {
+  async #using<T>(
+    access: ReadAccess,
+    ref: ContentRef,
+    wait: ReadOptions,
+    use: (opened: Opened) => Promise<T>,
+  ): Promise<T> {
     const opened = await this.#acquire(access, ref, wait);
     try {
       return await use(opened);

@@ -1,5 +1,6 @@
-// Fetches unverified slices of one content from its seeders. Each slice comes from the one seeder that is expected to deliver it first, so a
-// wrong slice has one culprit. A seeder that fails or falls far behind is replaced. fetch/sources.ts finds and dials them.
+// Fetches unverified slices of one content from its seeders. Each slice comes from the one seeder that is expected to
+// deliver it first, so a wrong slice has one culprit. A seeder that fails or falls far behind is replaced.
+// fetch/sources.ts finds and dials them.
 //
 // A reader does not join the swarm: it needs certain pieces in order, and offers none.
 
@@ -13,10 +14,12 @@ import type { FetchContext } from '../fetch/context.ts';
 import { Sources } from '../fetch/sources.ts';
 import { type ContentRef, versionRefOf } from './ports.ts';
 import type { Demand } from './read-ahead.ts';
-import { SeederConnection, type SliceRequest, SeederSpeed } from './seeder-connection.ts';
+import { SeederConnection, SeederSpeed, type SliceRequest } from './seeder-connection.ts';
 
 const CHECK_INTERVAL_MS = 100;
-/** A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast. */
+/**
+ * A seeder is replaced once a slice has taken this long, and another seeder is expected to be this many times as fast.
+ */
 const REPLACE_AFTER_MS = 1_000;
 const REPLACE_FACTOR = 4;
 /** A slice fails after this many connections ended while sending it, since each may have counted as progress. */

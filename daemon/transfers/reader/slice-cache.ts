@@ -1,5 +1,6 @@
-// The bounded disk cache of slices: one file each, evicted least recently used first. It trusts nothing and flushes nothing, because the
-// reader verifies every slice that it gets from here. It does not know who may read, and is never offered to peers.
+// The bounded disk cache of slices: one file each, evicted least recently used first. It trusts nothing and flushes
+// nothing, because the reader verifies every slice that it gets from here. It does not know who may read, and is never
+// offered to peers.
 import { readdirSync, statSync } from 'node:fs';
 import { open, readFile, statfs, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -83,7 +84,10 @@ export class SliceCache {
     return path === null ? null : await readFile(path).catch(() => null);
   }
 
-  /** Stores a slice in place of what is here, unless it is larger than the cache. @throws MtError DISK_FULL, PERMISSION */
+  /**
+   * Stores a slice in place of what is here, unless it is larger than the cache.
+   * @throws MtError DISK_FULL, PERMISSION
+   */
   async put(content: CachedContent, part: CachePart, bytes: Buffer): Promise<void> {
     const name = nameOf(content, part);
     if (countedSize(bytes.length) > this.#sizeBytesMax) return;
@@ -130,7 +134,10 @@ export class SliceCache {
     return this.#files.size === 0 ? 0 : this.#sizeBytes - this.#sizeBytesMax;
   }
 
-  /** Marks a file as the most recently used, and waits until it is written. @returns its path, or null if it is not here. */
+  /**
+   * Marks a file as the most recently used, and waits until it is written.
+   * @returns its path, or null if it is not here.
+   */
   async #use(name: string): Promise<string | null> {
     const counted = this.#files.get(name);
     if (counted === undefined) return null;

@@ -1,5 +1,5 @@
-// Loads verified slices of one content: from a copy on this computer, else from the cache, else from a seeder. Whatever its source, a slice
-// is hashed from the buffer that is passed on, so a file that changes underneath cannot alter it.
+// Loads verified slices of one content: from a copy on this computer, else from the cache, else from a seeder. Whatever
+// its source, a slice is hashed from the buffer that is passed on, so a file that changes underneath cannot alter it.
 import { LRUCache } from 'lru-cache';
 import { pieceSha256 } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
@@ -14,7 +14,10 @@ import { PieceProof, type Slice, sliceAt, sliceSizeOf, slicesOfPiece } from './s
 
 /** Hash states of large pieces that are kept, at about 300 bytes each: enough for 4 GiB. */
 const PROOF_STATES_MAX = 4_096;
-/** A wrong large piece from several senders has no single culprit, and is fetched again. After this many, the read fails. */
+/**
+ * A wrong large piece from several senders has no single culprit, and is fetched again. After this many, the read
+ * fails.
+ */
 const MIXED_FAILURES_MAX = 3;
 
 /** What differs between the reads of one content. */
@@ -41,7 +44,10 @@ export class SliceLoader {
   readonly #proofs: LRUCache<number, PieceProof>;
   /** Slices that are cached only from the proof of their piece until they are read. */
   readonly #staged = new Set<number>();
-  /** Pieces that are being proved, and slices that are being fetched for the cache. Other reads wait instead of fetching them too. */
+  /**
+   * Pieces that are being proved, and slices that are being fetched for the cache. Other reads wait instead of fetching
+   * them too.
+   */
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(content: OpenContent, { cache, memory }: { cache: SliceCache; memory: ReadAhead }) {
@@ -115,7 +121,10 @@ export class SliceLoader {
     });
   }
 
-  /** Hashes a whole large piece. A fetched one is cached meanwhile if it fits; otherwise its slices are fetched a second time. */
+  /**
+   * Hashes a whole large piece. A fetched one is cached meanwhile if it fits; otherwise its slices are fetched a second
+   * time.
+   */
   async #prove(piece: number, plan: ReadPlan): Promise<PieceProof> {
     for await (const place of this.#placesOf(plan)) {
       const proof = await this.#scan(piece, place, plan.signal);
@@ -126,7 +135,13 @@ export class SliceLoader {
       const senders = new Map<string, Sender>();
       const affinity: Affinity = { fingerprint: null };
       const seeder: SliceSource = async (slice, into, demand) => {
-        const sender = await this.#content.fetch({ slice, into, demand, affinity, stallTimeoutMs: plan.stallTimeoutMs });
+        const sender = await this.#content.fetch({
+          slice,
+          into,
+          demand,
+          affinity,
+          stallTimeoutMs: plan.stallTimeoutMs,
+        });
         senders.set(sender.fingerprint, sender);
         if (fits) await this.#store(slice, into);
         if (fits && !plan.isCached(slice.index)) this.#staged.add(slice.index);

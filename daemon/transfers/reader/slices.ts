@@ -1,4 +1,5 @@
-// The unit of reading, and how it is verified. A slice is a piece, or one MiB of a larger piece, so memory does not depend on the piece size.
+// The unit of reading, and how it is verified. A slice is a piece, or one MiB of a larger piece, so memory does not
+// depend on the piece size.
 //
 // For a large piece, the states of its SHA-256 between the slices verify each slice later.
 import { createHash, type Hash } from 'node:crypto';
@@ -45,8 +46,9 @@ export function slicesOfPiece(manifest: Manifest, piece: number): SliceSpan {
 }
 
 /**
- * Verifies single slices of a piece. It holds the state of the piece's SHA-256 before each slice: a slice is right if it leads from its own
- * state to the next one's, or for the last slice to the manifest's hash. A piece of one slice needs only the initial state.
+ * Verifies single slices of a piece. It holds the state of the piece's SHA-256 before each slice: a slice is right if
+ * it leads from its own state to the next one's, or for the last slice to the manifest's hash. A piece of one slice
+ * needs only the initial state.
  */
 export class PieceProof {
   readonly #expected: Uint8Array;

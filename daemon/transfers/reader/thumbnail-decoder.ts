@@ -1,5 +1,5 @@
-// Runs the decoder (thumbnail-worker.ts), one picture at a time. A crash, a hang or a bomb there costs one thumbnail: the process is killed,
-// and the next picture starts a new one.
+// Runs the decoder (thumbnail-worker.ts), one picture at a time. A crash, a hang or a bomb there costs one thumbnail:
+// the process is killed, and the next picture starts a new one.
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from 'pino';
@@ -95,7 +95,9 @@ class DecoderProcess {
   readonly #frames: AsyncGenerator<Buffer, undefined>;
 
   constructor() {
-    const program = ownProgramArgument('thumbnail-worker', () => fileURLToPath(workerUrl('thumbnail-worker', import.meta.url)));
+    const program = ownProgramArgument('thumbnail-worker', () =>
+      fileURLToPath(workerUrl('thumbnail-worker', import.meta.url)),
+    );
     this.child = spawn(process.execPath, [program], { windowsHide: true });
     const note = (text: unknown): void => {
       this.stderr = `${this.stderr}${text}`.slice(-STDERR_LENGTH_MAX);

@@ -29,6 +29,9 @@ export const THUMBNAIL_BYTES_MAX = 1024 * 1024;
  * permit for the others.
  */
 export const THUMBNAIL_CONCURRENCY = { total: 3, each: 2 } as const;
-/** A picture that failed is not tried again for this long. A busy computer may have been the reason, so it is not for good. */
+/**
+ * A picture that failed is not tried again for this long. A busy computer may have been the reason, so it is not for
+ * good.
+ */
 export const FAILURE_MS = 10 * 60_000;
 export const FAILURES_MAX = 10_000;

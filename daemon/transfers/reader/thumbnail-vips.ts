@@ -1,5 +1,5 @@
-// Loads wasm-vips with a limit on its memory. The library is LGPL, so its two files stay apart from our bundles: they come from the
-// directory that MT_VIPS_DIR names, else from the single executable's assets or from node_modules.
+// Loads wasm-vips with a limit on its memory. The library is LGPL, so its two files stay apart from our bundles: they
+// come from the directory that MT_VIPS_DIR names, else from the single executable's assets or from node_modules.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

@@ -31,11 +31,7 @@ export interface AnnouncerDeps {
 }
 
 /** Announces shares until the trackers know all of them, or `signal` aborts. */
-export async function announceShares(
-  deps: AnnouncerDeps,
-  session: StoredSession,
-  signal: AbortSignal,
-): Promise<void> {
+export async function announceShares(deps: AnnouncerDeps, session: StoredSession, signal: AbortSignal): Promise<void> {
   const { shares } = deps;
   await deps.lostVersions?.publish(signal);
   // The periodic check covers them from then on.

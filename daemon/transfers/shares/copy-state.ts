@@ -22,7 +22,9 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
     const stats = await lstat(copy.path, { bigint: true });
     if (copy.tree) {
       const isSame = stats.isDirectory() && stats.ino === copy.inode;
-      return isSame && (await matchTreeBySizes(copy.path, readTreeIndex(copy.tree))) === null ? 'changed' : 'renumbered';
+      return isSame && (await matchTreeBySizes(copy.path, readTreeIndex(copy.tree))) === null
+        ? 'changed'
+        : 'renumbered';
     }
     const { sizeBytes, mtimeNs } = identityOf(stats);
     return stats.isFile() && sizeBytes === copy.sizeBytes && mtimeNs === copy.mtimeNs ? 'renumbered' : 'changed';

@@ -8,6 +8,7 @@ import type { FileIdentity } from '../../base/system/file-identity.ts';
 import { sameBytes } from '../../base/system/same-bytes.ts';
 import type { SharePort, VersionStatus } from '../../network/flow/ports.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../../network/trackers/outbox.ts';
+import { type Sqlite, withoutFsync } from '../../storage/database/database.ts';
 import { type EarlierCopy, EarlierCopyTable } from '../../storage/database/earlier-copy-table.ts';
 import type { OutboxRow } from '../../storage/database/outbox-table.ts';
 import type { StoredSession } from '../../storage/database/settings-table.ts';
@@ -18,11 +19,10 @@ import type {
   ShareRecord,
   ShareTable,
 } from '../../storage/database/share-table.ts';
-import { type Sqlite, withoutFsync } from '../../storage/database/database.ts';
-import { FILE_IS_GONE, unrecordedDownloadWarning, notSharedHere, unreportedStopError } from './errors.ts';
+import { FILE_IS_GONE, notSharedHere, unrecordedDownloadWarning, unreportedStopError } from './errors.ts';
 import { type FileProblem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
-import { verifiedScrubState, isEarlierCopy, relocationChangeOf, newShareRecord, ShareRecords } from './records.ts';
+import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifiedScrubState } from './records.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
 /** How long a finished download waits for the trackers before it is reported with a warning instead. */
@@ -187,7 +187,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** Makes this version the share under its name, after the trackers accepted it. */
   becomeVersion(share: ServableShare, session: string): void {
-    const record = newShareRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
+    const record = newShareRecord(share, {
+      userId: this.#requireSession().userId,
+      published: true,
+      announced: session,
+    });
     const before = this.versions.keepAsEarlier(share, share);
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     // No fsync: after a power loss, the record from before publishing restores it.
@@ -221,7 +225,9 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.checkFile(known);
     const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
-    const row = isBeside ? this.notifyTrackers('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
+    const row = isBeside
+      ? this.notifyTrackers('record_share', share, share.manifestHash)
+      : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.notifyTrackers('record_share', before, before.manifestHash);
     try {
@@ -386,7 +392,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.#deps.outbox.add({ session: token, method, userId, file: { groupId, fileName }, manifestHash });
   }
 
-  notifyTrackers(method: 'record_share' | 'drop_copy' | 'stop_share', file: FileRef, manifestHash: Uint8Array | null): OutboxRow {
+  notifyTrackers(
+    method: 'record_share' | 'drop_copy' | 'stop_share',
+    file: FileRef,
+    manifestHash: Uint8Array | null,
+  ): OutboxRow {
     const row = this.#enqueue(method, file, manifestHash);
     this.#deps.outbox.kick();
     return row;

@@ -6,7 +6,7 @@ import { basename, dirname } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { isKeyBackup, KEY_BACKUP_HEAD_SIZE } from '../../../codec/system/files/key-backups.ts';
 import { isRefusedName } from '../../../codec/system/files/names.ts';
-import { HAS_PROC_FD, currentPathOfFd } from '../../../codec/system/files/open-files.ts';
+import { currentPathOfFd, HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
 import { DirectoryHandle } from '../../base/system/directory-handle.ts';
 import { transientError } from '../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../base/system/file-identity.ts';
@@ -14,8 +14,8 @@ import {
   findInsecureAncestor,
   followOwnSymlinks,
   mayBePlantedHardLink,
-  writableByOthersError,
   plantedHardLinkError,
+  writableByOthersError,
 } from '../../base/system/other-users.ts';
 import { FILE_SIZE_MAX } from '../../pieces/geometry.ts';
 import type { HashSource } from '../../storage/disk/hash.ts';

@@ -125,7 +125,14 @@ export class ShareVersions {
     const { manifestHash, inode, sizeBytes, mtimeNs } = share;
     const { userId } = this.#owner.session!;
     const identity = { path, manifestHash, inode, sizeBytes, mtimeNs, tree };
-    const copy: EarlierCopy = { userId, groupId, fileName, ...identity, addedAtMs: Date.now(), isUnanswered: isUnconfirmed };
+    const copy: EarlierCopy = {
+      userId,
+      groupId,
+      fileName,
+      ...identity,
+      addedAtMs: Date.now(),
+      isUnanswered: isUnconfirmed,
+    };
     this.#delete(this.#record(copy, manifestHash));
     this.#table.put(copy, manifest);
     this.#copies.set(copyKey(userId, copy, manifestHash), copy);

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { iconViewOf } from '../../../cli/desktop/menu.ts';
-import { announceWarnings, type KnownWarning, announcedTitlesOf } from '../../../cli/desktop/server-warnings.ts';
+import { announcedTitlesOf, announceWarnings, type KnownWarning } from '../../../cli/desktop/server-warnings.ts';
 import type { Health } from '../../../codec/tracker/health.ts';
 
 const test = suite("the server's warnings on a desktop");
@@ -34,7 +34,9 @@ const CASES: [name: string, warningsAt: (minute: number) => Warnings, expected: 
 for (const [name, warningsAt, expected] of CASES) test(name, () => assert.equal(announcedAt(warningsAt), expected));
 
 test("the icon shows a warning, but no advice, and this computer's standstill comes first", () => {
-  const serverTitles = announcedTitlesOf(announceWarnings([], [warning('OPEN_REGISTRATION'), warning('OFFSITE')], 0).known);
+  const serverTitles = announcedTitlesOf(
+    announceWarnings([], [warning('OPEN_REGISTRATION'), warning('OFFSITE')], 0).known,
+  );
   const { shape, text, menu } = iconViewOf([], { serverTitles });
   assert.equal(
     [shape, text, menu[1]!.action],

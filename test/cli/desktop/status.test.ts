@@ -1,4 +1,5 @@
-// The decisions behind the status icon: the state, the menu, when a standstill is announced, and when a daemon is restarted.
+// The decisions behind the status icon: the state, the menu, when a standstill is announced, and when a daemon is
+// restarted.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { drawArgb } from '../../../cli/desktop/icon/shapes.ts';

@@ -43,8 +43,10 @@ test('a web server that refuses the tunnel is a warning', async () => {
 
 test("a silent public address suggests NAT loopback only in the server's own network", () => {
   const url = 'https://files.example.org';
-  for (const tracker of ['127.0.0.1:5353', '10.1.0.2:5353']) assert.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
-  for (const tracker of ['files.example.org:5353', null]) assert.not.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
+  for (const tracker of ['127.0.0.1:5353', '10.1.0.2:5353'])
+    assert.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
+  for (const tracker of ['files.example.org:5353', null])
+    assert.not.match(unreachableGatewayAdvice(url, tracker), 'NAT loopback');
   assert.not.match(unreachableGatewayAdvice('https://10.1.0.2:8443', '10.1.0.2:5353'), 'NAT loopback');
 });
 

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { candidatesFor, type CompletionSources } from '../../../cli/help/candidates.ts';
+import { type CompletionSources, candidatesFor } from '../../../cli/help/candidates.ts';
 import { loadAllCommands, resolveLine } from '../../../cli/help/command-table.ts';
 import { withoutTrailingQ } from '../../../cli/shell/classic-forms.ts';
 import { PROJECT } from '../../harness/program.ts';

@@ -1,4 +1,5 @@
-// Where passwords come from, and that none is ever shown: not on the terminal, not in the process list, not in an error.
+// Where passwords come from, and that none is ever shown: not on the terminal, not in the process list, not in an
+// error.
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,7 +1,7 @@
 // A daemon as the page sees it, played by a test: ann is logged in and owns the group lab.
 import type { EntryRow } from '../../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
-import { pathMatcherOf, PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { PageSelector, pathMatcherOf, sortKeyOf } from '../../../codec/entry-order.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 

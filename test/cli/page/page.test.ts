@@ -1,4 +1,5 @@
-// The page in a real browser, beside a daemon that a test plays: what a person sees when something is slow, refused, missing or very large.
+// The page in a real browser, beside a daemon that a test plays: what a person sees when something is slow, refused,
+// missing or very large.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,10 +1,11 @@
-// The server's JSON files: those of releases pass their schemas, and a damaged one is named, never taken for none, and kept.
+// The server's JSON files: those of releases pass their schemas, and a damaged one is named, never taken for none, and
+// kept.
 import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type DocumentName, DAMAGE_MESSAGES } from '../../../cli/server/documents.ts';
+import { DAMAGE_MESSAGES, type DocumentName } from '../../../cli/server/documents.ts';
 import { damageWarnings, readDocument, serverDir, writeDocument } from '../../../cli/server/files.ts';
 import { serverDataOf } from '../../fixtures/folder-data.ts';
 import { releasesSince } from '../../harness/release.ts';

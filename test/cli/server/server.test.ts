@@ -1,5 +1,5 @@
-// The decisions of `mt server` that need no process: its options, the backups and logs that it keeps, when it waits for the
-// network, and what it says.
+// The decisions of `mt server` that need no process: its options, the backups and logs that it keeps, when it waits for
+// the network, and what it says.
 import { closeSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

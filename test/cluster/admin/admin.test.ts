@@ -117,7 +117,8 @@ test('--retain-events shortens the history; events, replay and verify say where 
     const ann = (await (await cluster.client(1)).signUp('ann')).staysOnline();
     for (let i = 0; i < 400; i++) await ann.command('create_group', { group_id: `g-${i}` });
     const dir = cluster.dataDir(1);
-    // It is shortened once a second, also while the groups were made: to where it stays, so that all commands below see the same.
+    // It is shortened once a second, also while the groups were made: to where it stays, so that all commands below see
+    // the same.
     const first = await until('all old rows are gone', () => {
       const archive = openArchive(dir);
       const begin = archive.history.first();

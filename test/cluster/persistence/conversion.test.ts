@@ -1,4 +1,5 @@
-// Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and exchanged with those trackers.
+// Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and
+// exchanged with those trackers.
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -21,8 +22,8 @@ const WAIT_MS = 120_000;
 const test = suite('conversion of released data');
 
 /**
- * The releases have no option for it, and their 25,000 entries would take most of a case's time. The entry cache shrinks too, or a leader
- * would send the short log from its memory instead of the snapshot.
+ * The releases have no option for it, and their 25,000 entries would take most of a case's time. The entry cache
+ * shrinks too, or a leader would send the short log from its memory instead of the snapshot.
  */
 function takeSnapshotsEarly(trackerd: string): void {
   const bundle = join(trackerd, '../../../dist/cluster/main.js');
@@ -101,7 +102,8 @@ async function followsNewRules(cluster: TestCluster, number: number): Promise<vo
   safety.is(verified.code, 0, verified.stderr);
 }
 
-// A start is killed at every `stride`th of each system call. Only the save on the way needs a large tree, whose conversion is slow.
+// A start is killed at every `stride`th of each system call. Only the save on the way needs a large tree, whose
+// conversion is slow.
 for (const { version, fileCount, calls, stride } of [
   { version: '0.1.0', fileCount: 0, calls: ['rename'], stride: 1 },
   { version: '0.2.0', fileCount: 0, calls: ['rename'], stride: 1 },

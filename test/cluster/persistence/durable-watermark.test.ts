@@ -1,4 +1,6 @@
-/** Scenario 36: what was promised is remembered outside the database, so that a database of yesterday is not believed. */
+/**
+ * Scenario 36: what was promised is remembered outside the database, so that a database of yesterday is not believed.
+ */
 import fs, { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -7,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DamageError } from '../../../cluster/persistence/database.ts';
 import { hashOfChunks } from '../../../cluster/persistence/raft-snapshot-table.ts';
-import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
+import { DATABASE_FILE, TrackerDatabase, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import type { Entry, Write } from '../../../cluster/raft/types.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';
@@ -85,8 +87,8 @@ test('killed between the cut of a log and the word of it: no false alarm', ({ di
 });
 
 /**
- * The power goes as soon as the database is synced, before the mark's own sync in the background. @returns the log's end after the next
- * start.
+ * The power goes as soon as the database is synced, before the mark's own sync in the background.
+ * @returns the log's end after the next start.
  */
 function endAfterPowerCut(dir: string, work: (store: TrackerDatabase) => void): number {
   const mark = join(dir, WATERMARK_FILE);

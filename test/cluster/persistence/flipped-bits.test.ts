@@ -10,7 +10,7 @@ import { isDamage } from '../../../cluster/persistence/database.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { applyRows } from '../../../cluster/persistence/replay.ts';
 import { STATE_FILE, type StateFile } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
+import { DATABASE_FILE, TrackerDatabase, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { stateHash } from '../../../cluster/state/model/state.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 import { encodeManifest } from '../../../codec/content/manifest.ts';

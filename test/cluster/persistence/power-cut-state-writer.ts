@@ -1,9 +1,10 @@
-// Appends and applies commands, saves the state, freezes it and cuts the log, at random. After each act it says how far the log is durable.
+// Appends and applies commands, saves the state, freezes it and cuts the log, at random. After each act it says how far
+// the log is durable.
 // Runs under strace: power-cut.test.ts.    node power-cut-state-writer.ts DIR SEED
 import { join } from 'node:path';
 import { pointerSnapshotAt } from '../../../cluster/persistence/raft-snapshot-forms.ts';
 import { applyRows } from '../../../cluster/persistence/replay.ts';
-import { type StateImage, STATE_FILE, StateFile } from '../../../cluster/persistence/state-file.ts';
+import { STATE_FILE, StateFile, type StateImage } from '../../../cluster/persistence/state-file.ts';
 import { TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
 import { encodeCommand } from '../../../cluster/state/log/commands.ts';
 import { Prng } from '../../sim/cluster/prng.ts';

@@ -1,4 +1,5 @@
-// The power goes while a tracker writes: whatever its disk kept of the last moments, it starts, and everything that it had promised is there.
+// The power goes while a tracker writes: whatever its disk kept of the last moments, it starts, and everything that it
+// had promised is there.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,7 @@ import { sha256 } from '../../../cluster/node/base/digest.ts';
 import { openState } from '../../../cluster/persistence/load-state.ts';
 import { verifyRows } from '../../../cluster/persistence/replay.ts';
 import { STATE_FILE } from '../../../cluster/persistence/state-file.ts';
-import { DATABASE_FILE, WATERMARK_FILE, TrackerDatabase } from '../../../cluster/persistence/tracker-database.ts';
+import { DATABASE_FILE, TrackerDatabase, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 import { scrubAll } from '../../../cluster/state/scrub.ts';
 import { DiskModel, traceDisk } from '../../harness/disk-trace.ts';
 import { SEED } from '../../harness/seed.ts';
@@ -43,7 +44,10 @@ function promisedBy(store: TrackerDatabase): Promised {
   return { last, chain: Buffer.from(log.chainAt(last)).toString('hex'), term: hardState.term, vote: hardState.vote };
 }
 
-/** Runs a writer, and checks the disk after each cut. @param check gets the writer's last line before the cut, and its next one. */
+/**
+ * Runs a writer, and checks the disk after each cut.
+ * @param check gets the writer's last line before the cut, and its next one.
+ */
 function afterCuts(
   writer: string,
   files: ReadonlySet<string>,

@@ -1,4 +1,5 @@
-// A differential test: the released programs replay random logs, and must find the same outcomes and the same state as this code.
+// A differential test: the released programs replay random logs, and must find the same outcomes and the same state as
+// this code.
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -5,7 +5,10 @@ import { Chaos, type ChaosReport } from './chaos.ts';
 
 const test = suite('raft chaos');
 
-/** Replay one seed: CHAOS_SEED=123 node test/cluster/raft/chaos.test.ts. More of them: CHAOS_SEEDS=5000; others: SEED=20000. */
+/**
+ * Replay one seed: CHAOS_SEED=123 node test/cluster/raft/chaos.test.ts. More of them: CHAOS_SEEDS=5000; others:
+ * SEED=20000.
+ */
 const ONE_SEED = process.env.CHAOS_SEED;
 const SEEDS = Number(process.env.CHAOS_SEEDS ?? 150);
 const ACTIONS = 1_500;

@@ -1,7 +1,8 @@
 /**
- * One random schedule over a TestCluster: messages lost, repeated and reordered, writes held back, nodes restarted with what
- * was durable, proposals, reads, membership changes, transfers, snapshots. After every action the safety properties of Raft
- * (paper, figure 3) are checked; at the end everything is healed and the cluster must agree. All draws come from one seed.
+ * One random schedule over a TestCluster: messages lost, repeated and reordered, writes held back, nodes restarted with
+ * what was durable, proposals, reads, membership changes, transfers, snapshots. After every action the safety
+ * properties of Raft (paper, figure 3) are checked; at the end everything is healed and the cluster must agree. All
+ * draws come from one seed.
  */
 import assert from 'node:assert';
 import { majority } from '../../../cluster/raft/quorum.ts';

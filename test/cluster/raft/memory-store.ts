@@ -1,5 +1,6 @@
 /**
- * A disk for tests: what a Write made durable, and the LogReader over it. A crash loses whatever was not written, nothing else.
+ * A disk for tests: what a Write made durable, and the LogReader over it. A crash loses whatever was not written,
+ * nothing else.
  */
 import assert from 'node:assert';
 import type {

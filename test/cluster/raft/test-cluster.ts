@@ -1,6 +1,6 @@
 /**
- * A cluster of real cores without time: every message waits until a test delivers or drops it, every write until the disk is
- * told to finish it (at once, unless held). It runs the driver's loop of cluster/raft/core.ts, nothing more.
+ * A cluster of real cores without time: every message waits until a test delivers or drops it, every write until the
+ * disk is told to finish it (at once, unless held). It runs the driver's loop of cluster/raft/core.ts, nothing more.
  */
 import assert from 'node:assert';
 import { createRaft } from '../../../cluster/raft/core.ts';

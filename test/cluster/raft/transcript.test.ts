@@ -1,4 +1,6 @@
-/** Plays testdata/*.txt. `UPDATE=1 node test/cluster/raft/transcript.test.ts` rewrites what is expected: read the diff. */
+/**
+ * Plays testdata/*.txt. `UPDATE=1 node test/cluster/raft/transcript.test.ts` rewrites what is expected: read the diff.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// A relay in this process: two keys with a pass meet, at the rate that was set; a stranger gets its challenge and nothing more.
+// A relay in this process: two keys with a pass meet, at the rate that was set; a stranger gets its challenge and
+// nothing more.
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,7 +13,13 @@ import { RelayRateLimiter, TURN_BYTES_MAX } from '../../../cluster/relay/rates.t
 import { Relay } from '../../../cluster/relay/relay.ts';
 import { startTrackerRelay } from '../../../cluster/relay/start.ts';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { PASS_TTL_MS, signRelayChallenge, readRelayFrame, signPass, writeRelayFrame } from '../../../codec/auth/relay.ts';
+import {
+  PASS_TTL_MS,
+  readRelayFrame,
+  signPass,
+  signRelayChallenge,
+  writeRelayFrame,
+} from '../../../codec/auth/relay.ts';
 import type { Address } from '../../../codec/ids.ts';
 import { ClusterClock } from '../../../codec/service/cluster-clock.ts';
 import { HOUR_MS } from '../../../codec/time.ts';
@@ -85,8 +92,15 @@ test("a tracker's relay only warns if its usual port is taken, and fails if a ch
   assert.is(await startTrackerRelay({ port, bytesPerS: 0 }, tracker).catch(({ code }) => code), 'ADDRESS_IN_USE');
 });
 
-/** Each user sends one chunk after the other, as a connection does. @returns the bytes that each has sent in a second. */
-async function ratesOf(rates: RelayRateLimiter, users: readonly string[], elapse: (ms: number) => void): Promise<number[]> {
+/**
+ * Each user sends one chunk after the other, as a connection does.
+ * @returns the bytes that each has sent in a second.
+ */
+async function ratesOf(
+  rates: RelayRateLimiter,
+  users: readonly string[],
+  elapse: (ms: number) => void,
+): Promise<number[]> {
   const chunk = 65_536;
   const sent = users.map(() => 0);
   users.forEach(async (user, i) => {

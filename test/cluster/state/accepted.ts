@@ -6,7 +6,10 @@ import { rulesNeeded } from '../../../codec/tracker/since.ts';
 type Node = any;
 
 const long = (length: number): string => 'a'.repeat(length);
-/** Values that tell apart what the description of a schema cannot show: its `check` functions, and marks on single values. */
+/**
+ * Values that tell apart what the description of a schema cannot show: its `check` functions, and marks on single
+ * values.
+ */
 const PROBES: readonly unknown[] = [
   ...['', 'a', 'A b', '.', '..', '.a', 'a.', 'a/b', '/a', 'a/', 'a//b', 'a/../b', 'a\\b', 'a\u2215b', 'a\u2215', 'a:b'],
   ...['a\n', 'a\0', 'a\u0085', '\ud800', 'e\u0301', '\u00e9', '\ufeffa', '.mt-kept', '.git/a', 'CON', '0'.repeat(32)],

@@ -1,4 +1,5 @@
-// Admins, and removals that hold against earlier invitations. properties.test.ts compares both with a model under random commands.
+// Admins, and removals that hold against earlier invitations. properties.test.ts compares both with a model under
+// random commands.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { overview } from '../../../cluster/state/queries/copy-queries.ts';

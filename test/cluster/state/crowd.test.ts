@@ -12,7 +12,7 @@ import { batchLocator } from '../../../cluster/state/queries/batch-locator.ts';
 import { listLastCopies, listOnlyCopies } from '../../../cluster/state/queries/computer-queries.ts';
 import { locateFile } from '../../../cluster/state/queries/locating.ts';
 import { locateHolders } from '../../../cluster/state/queries/proof-queries.ts';
-import { type ServablePiecesOf, allPiecesServable } from '../../../cluster/state/queries/queries.ts';
+import { allPiecesServable, type ServablePiecesOf } from '../../../cluster/state/queries/queries.ts';
 import { checkFolder } from '../../../cluster/state/queries/tree-queries.ts';
 import type { Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { type Holdings, hashOf, TestFolder } from './folder.ts';

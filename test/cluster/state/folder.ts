@@ -1,4 +1,5 @@
-// A synced folder as the trackers see it: makes steps against the revisions that the change feed shows, and commits them to a World.
+// A synced folder as the trackers see it: makes steps against the revisions that the change feed shows, and commits
+// them to a World.
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import { changes, checkPast } from '../../../cluster/state/queries/tree-queries.ts';
 import { listVersions } from '../../../cluster/state/queries/version-queries.ts';

@@ -1,4 +1,5 @@
-// What the trackers decide for a gateway: browsers' sessions, links, uploads and spools. A gateway is not trusted with any of it.
+// What the trackers decide for a gateway: browsers' sessions, links, uploads and spools. A gateway is not trusted with
+// any of it.
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,9 +12,9 @@ import { listLinks } from '../../../cluster/state/queries/link-listing.ts';
 import {
   findLinkEntry,
   linkContent,
+  linkViewOf,
   listLinkDirectory,
   requireLink,
-  linkViewOf,
 } from '../../../cluster/state/queries/link-queries.ts';
 import { locateFile } from '../../../cluster/state/queries/locating.ts';
 import { listMembers } from '../../../cluster/state/queries/queries.ts';

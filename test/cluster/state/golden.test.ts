@@ -1,5 +1,6 @@
-// Every command of every version ever written, as bytes in testdata/commands.txt: `<type> <version> <hex> <outcome>` a line. They
-// must decode and apply for ever. A released line is never edited; UPDATE=1 appends lines for types and versions that have none.
+// Every command of every version ever written, as bytes in testdata/commands.txt: `<type> <version> <hex> <outcome>` a
+// line. They must decode and apply for ever. A released line is never edited; UPDATE=1 appends lines for types and
+// versions that have none.
 
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
-// The files that only leaving computers have: how they are named, and what the history says once they have left with a member.
+// The files that only leaving computers have: how they are named, and what the history says once they have left with a
+// member.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { metadataSizeOf } from '../../../cluster/state/base/limits.ts';

@@ -1,5 +1,6 @@
-// The gate before the log, and what each released version of the log rules accepts. testdata/accepted.txt has one line for each field,
-// behind the versions that it holds for. A released line is never edited; UPDATE=1 adds a version that the file lacks, at a release.
+// The gate before the log, and what each released version of the log rules accepts. testdata/accepted.txt has one line
+// for each field, behind the versions that it holds for. A released line is never edited; UPDATE=1 adds a version that
+// the file lacks, at a release.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

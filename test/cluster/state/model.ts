@@ -1,5 +1,5 @@
-// The dumb model: the same rules in the plainest form, with lists that are searched from end to end. It shares no code with
-// cluster/state, and knows neither indexes, hashes nor snapshots: what both agree on is likely what was meant.
+// The dumb model: the same rules in the plainest form, with lists that are searched from end to end. It shares no code
+// with cluster/state, and knows neither indexes, hashes nor snapshots: what both agree on is likely what was meant.
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { ModelFiles } from './model-files.ts';
 

@@ -1,4 +1,5 @@
-// The trackers' reads of one path or directory at a revision, against the trees that the change feed showed at the time.
+// The trackers' reads of one path or directory at a revision, against the trees that the change feed showed at the
+// time.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findEntry, listDirectory, listHolders } from '../../../cluster/state/queries/path-queries.ts';

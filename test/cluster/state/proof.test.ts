@@ -1,4 +1,5 @@
-// What log rules 4 add for folders: evictions on fresh proof, reasons for giving up a copy, folder states and feed cursors.
+// What log rules 4 add for folders: evictions on fresh proof, reasons for giving up a copy, folder states and feed
+// cursors.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';

@@ -1,5 +1,5 @@
-// Random commands of every kind that concerns files, for any rules. Names and contents are few, so that they collide, and most commands are
-// made from the present state, so that most are accepted.
+// Random commands of every kind that concerns files, for any rules. Names and contents are few, so that they collide,
+// and most commands are made from the present state, so that most are accepted.
 import { payloadOfCommit } from '../../../cluster/state/log/commit-payload.ts';
 import type { Applied } from '../../../cluster/state/log/types.ts';
 import { mayUseGroup } from '../../../cluster/state/lookups.ts';

@@ -1,4 +1,5 @@
-// Random logs under rules 4, in which directories move. Every read is compared with the trees that the test recorded after each command.
+// Random logs under rules 4, in which directories move. Every read is compared with the trees that the test recorded
+// after each command.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { isRetiredFrom } from '../../../cluster/state/access/guards.ts';

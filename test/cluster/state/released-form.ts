@@ -1,5 +1,6 @@
-// A state of rules 1 to 3 as releases 0.1.0 to 0.3.0 have it: their rows, their state hash and their snapshot. The product only reads that
-// form. differential.test.ts checks this file against the released program, so other tests may rely on it.
+// A state of rules 1 to 3 as releases 0.1.0 to 0.3.0 have it: their rows, their state hash and their snapshot. The
+// product only reads that form. differential.test.ts checks this file against the released program, so other tests may
+// rely on it.
 import { lockOf } from '../../../cluster/state/access/access.ts';
 import { FAILURE_KINDS } from '../../../cluster/state/model/caller-records.ts';
 import { ENTRY_KINDS, type Entry } from '../../../cluster/state/model/entry.ts';

@@ -1,5 +1,5 @@
-// No command or query may cost more in a large group, and the heap may not grow with it. Cost is counted in rows that SQLite reads and
-// writes, and every statement's plan is checked, so a busy machine changes nothing.
+// No command or query may cost more in a large group, and the heap may not grow with it. Cost is counted in rows that
+// SQLite reads and writes, and every statement's plan is checked, so a busy machine changes nothing.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import Database from 'better-sqlite3';
@@ -128,7 +128,8 @@ test('the heap and a restart do not grow with the files', () => {
     publish(i * FILES, count);
     world.state.save();
     const copy = new Meter(meter.image());
-    // The heap is measured without the directory cache, which has its own limit, and with the code that a load compiles.
+    // The heap is measured without the directory cache, which has its own limit, and with the code that a load
+    // compiles.
     world.state.directories.clearCache();
     return { restart: copy.rowsOf(() => loadState(copy)), heap: heapBytes() };
   });

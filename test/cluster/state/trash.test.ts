@@ -1,4 +1,5 @@
-// What a listing of the Trash reads: only the directories that have something deleted, with the same result as from all.
+// What a listing of the Trash reads: only the directories that have something deleted, with the same result as from
+// all.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { deletedRowsUnder, directoriesWithDeleted, listDeleted } from '../../../cluster/state/queries/trash.ts';

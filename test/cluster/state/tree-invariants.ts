@@ -23,7 +23,8 @@ export function rowsOf(state: State, { number }: Group): Entry[] {
 export function checkTree(state: State): void {
   const groups = [...state.groups.values()];
   const rows = groups.flatMap((group) => checkGroup(state, group));
-  for (const what of COUNTED_KINDS) assert.equal(state.totals[what], sum(groups.map(({ counts }) => counts[what])), what);
+  for (const what of COUNTED_KINDS)
+    assert.equal(state.totals[what], sum(groups.map(({ counts }) => counts[what])), what);
   for (const user of state.users.values()) {
     const own = rows.filter(({ publisher }) => publisher === user);
     assert.equal(user.metadataBytes, sum(own.map(bytesOf)));

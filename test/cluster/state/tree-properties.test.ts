@@ -1,5 +1,6 @@
-// Random commits, mixed with the older commands, from rules 2 through the upgrade. Commits are checked against a naive tree in a Map; after
-// every command the invariants hold, a replica fed by `changes` equals the tree, and a restored snapshot behaves as the original does.
+// Random commits, mixed with the older commands, from rules 2 through the upgrade. Commits are checked against a naive
+// tree in a Map; after every command the invariants hold, a replica fed by `changes` equals the tree, and a restored
+// snapshot behaves as the original does.
 
 import fc from 'fast-check';
 import { suite } from 'uvu';

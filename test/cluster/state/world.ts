@@ -1,5 +1,5 @@
-// A state machine with people in it, for the tests: users, daemons and sessions by short names, commands through their encoded
-// form, a clock that the test moves. Every command goes through encode and decode, as in the log.
+// A state machine with people in it, for the tests: users, daemons and sessions by short names, commands through their
+// encoded form, a clock that the test moves. Every command goes through encode and decode, as in the log.
 import { createHash } from 'node:crypto';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
@@ -9,7 +9,7 @@ import { decodeCommand, encodeCommand } from '../../../cluster/state/log/command
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../../cluster/state/log/types.ts';
 import { type State, stateHash } from '../../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../../cluster/state/open.ts';
-import { listFiles, type ServablePiecesOf, type PageParams } from '../../../cluster/state/queries/queries.ts';
+import { listFiles, type PageParams, type ServablePiecesOf } from '../../../cluster/state/queries/queries.ts';
 import type { ErrorCode } from '../../../codec/errors.ts';
 import { RULES_VERSION } from '../../../codec/versions.ts';
 import { toRows } from '../../../codec/wire/columns.ts';
@@ -146,7 +146,9 @@ export class World {
     return apply(this.state, this.index, command);
   }
 
-  /** From a daemon with its current session, with the next sequence of its client; everything earlier is acknowledged. */
+  /**
+   * From a daemon with its current session, with the next sequence of its client; everything earlier is acknowledged.
+   */
   run<T extends CommandType>(daemon: string, type: T, payload: Payloads[T]): Applied {
     if (!this.#seqs.has(daemon)) this.registerClient(daemon);
     return this.commit(this.next(daemon, type, payload));

@@ -1,6 +1,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeInvitation, encodeInvitation, hashInvitationSecret, type Invitation } from '../../../codec/auth/invitation.ts';
+import {
+  decodeInvitation,
+  encodeInvitation,
+  hashInvitationSecret,
+  type Invitation,
+} from '../../../codec/auth/invitation.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { fc } from '../../harness/fast-check.ts';
 

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  generateTotpSecret,
   generateRecoveryCode,
+  generateTotpSecret,
   hashRecoveryCode,
   isRecoveryCode,
   parseTotpSecret,

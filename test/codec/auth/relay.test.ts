@@ -5,11 +5,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
 import {
-  verifyPass,
   PASS_TTL_MS,
-  signRelayChallenge,
   readRelayFrame,
   signPass,
+  signRelayChallenge,
+  verifyPass,
   writeRelayFrame,
 } from '../../../codec/auth/relay.ts';
 import { CLOCK_SKEW_MS } from '../../../codec/auth/ticket.ts';

@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CLOCK_SKEW_MS, verifyTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../../codec/auth/ticket.ts';
+import { CLOCK_SKEW_MS, signTicket, TICKET_BYTES_MAX, type Ticket, verifyTicket } from '../../../codec/auth/ticket.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { TICKET_TTL_MS } from '../../../codec/limits.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';

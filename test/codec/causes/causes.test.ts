@@ -2,7 +2,14 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { CAUSES, causeOf, reasonTextForPage, errorTextForPage, prefixReason, withCause } from '../../../codec/causes/causes.ts';
+import {
+  CAUSES,
+  causeOf,
+  errorTextForPage,
+  prefixReason,
+  reasonTextForPage,
+  withCause,
+} from '../../../codec/causes/causes.ts';
 import { bareErrorSchema, errorWireSchema, MtError, noQuorum, withCommand } from '../../../codec/errors.ts';
 import { decodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { encodeCbor } from '../../../codec/wire/cbor.ts';

@@ -1,4 +1,5 @@
-// What one download may cost the process: its memory, and its share of an event loop turn. webdav.test.ts has the protocol.
+// What one download may cost the process: its memory, and its share of an event loop turn. webdav.test.ts has the
+// protocol.
 import { Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';

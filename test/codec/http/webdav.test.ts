@@ -1,4 +1,5 @@
-// The WebDAV server's protocol: ranges, conditions, PROPFIND and bad requests. test/e2e/transfers/mount.test.ts has real clients.
+// The WebDAV server's protocol: ranges, conditions, PROPFIND and bad requests. test/e2e/transfers/mount.test.ts has
+// real clients.
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { parser } from 'sax';

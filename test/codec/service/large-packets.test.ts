@@ -1,4 +1,5 @@
-// A line that loses large packets without a word, as in some VPNs: what is said of it, and that a silent program is not taken for one.
+// A line that loses large packets without a word, as in some VPNs: what is said of it, and that a silent program is not
+// taken for one.
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';

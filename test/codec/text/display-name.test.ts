@@ -1,9 +1,9 @@
 // Which texts are display names.
 import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
 import { type Id, requireId } from '../../../codec/ids.ts';
 import { displayNameProblem, nameWithId, normalizeDisplayName } from '../../../codec/text/display-name.ts';
 import { escapeForNotifySend } from '../../../codec/text/notification-markup.ts';
-import * as assert from 'uvu/assert';
 
 const test = suite('codec/text display names');
 

@@ -6,8 +6,8 @@ import {
   parseCacheSize,
   parseCount,
   parseDays,
-  parseRate,
   parseQuota,
+  parseRate,
   parseSize,
 } from '../../../codec/text/typed-size.ts';
 

@@ -84,7 +84,8 @@ test('numbers keep their value around every width', () => {
   ]) {
     assert.is(decodeCbor(encodeCbor(number), countSchema, 'a test'), number);
   }
-  // Our encoder writes numbers beyond 32 bits as doubles; an integer of 64 bits would be a bigint, which no schema takes.
+  // Our encoder writes numbers beyond 32 bits as doubles; an integer of 64 bits would be a bigint, which no schema
+  // takes.
   assert.is(outcome(hex('1b 001fffffffffffff'), countSchema), 'PROTOCOL');
   assert.is(outcome(hex('fb 4340000000000000'), countSchema), 'PROTOCOL', '2^53');
   assert.is(outcome(hex('1b ffffffffffffffff'), countSchema), 'PROTOCOL');

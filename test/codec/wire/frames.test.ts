@@ -69,7 +69,8 @@ test('any frames come out of any split (property)', () => {
         const { frames, parser } = collect();
         for (let at = 0, i = 0; at < all.length; i++) {
           const size = sizes[i % sizes.length]!;
-          parser.push(Buffer.from(all.subarray(at, at + size))); // a copy, overwritten below as a reused buffer would be
+          // a copy, overwritten below as a reused buffer would be
+          parser.push(Buffer.from(all.subarray(at, at + size)));
           at += size;
         }
         assert.equal(

@@ -26,7 +26,10 @@ const someSizes = [0, 1, 20 * GiB, FILE_SIZE_MAX, PIECE_COUNT_WANTED_MAX * PIECE
   [PIECE_SIZE_MIN, 2 ** 20, 512 * 2 ** 17].flatMap((p) => [p - 1, p, p + 1, 7 * p, 7 * p - 1, 7 * p + 1]),
 );
 
-/** Pieces tile the file, blocks tile each piece; looks at the ends and a middle piece only, so it works for 8,000 pieces too. */
+/**
+ * Pieces tile the file, blocks tile each piece; looks at the ends and a middle piece only, so it works for 8,000 pieces
+ * too.
+ */
 function checkTiling(geometry: Geometry): void {
   const { sizeBytes, pieceSizeBytes, pieceCount } = geometry;
   assert.is(pieceIndex(geometry, pieceCount), null);

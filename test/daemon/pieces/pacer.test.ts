@@ -1,4 +1,5 @@
-// The pacer before a line that is a queue and a delay, with a window that grows until it would fill the queue for most of a second.
+// The pacer before a line that is a queue and a delay, with a window that grows until it would fill the queue for most
+// of a second.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Pacer } from '../../../daemon/pieces/pacer.ts';

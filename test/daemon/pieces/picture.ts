@@ -4,7 +4,8 @@
  *     const scene = picture({ have: '#..#', peers: ['##..', '####'] });
  *     scene.hears(1, offer(1));                   // ['→1 accept 1']
  *
- * Peers are numbered from 1 and linked in both directions, except that a complete node dials nobody. Pieces are of four blocks. Actions come back as short lines; news are left out unless asked for.
+ * Peers are numbered from 1 and linked in both directions, except that a complete node dials nobody. Pieces are of four
+ * blocks. Actions come back as short lines; news are left out unless asked for.
  */
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
@@ -99,8 +100,8 @@ export class Scene {
 }
 
 /**
- * Everybody knows everything before the first upload link comes up; what follows from those is in `opening`. They come up in
- * order, so a first peer may be offered things before the second one is there.
+ * Everybody knows everything before the first upload link comes up; what follows from those is in `opening`. They come
+ * up in order, so a first peer may be offered things before the second one is there.
  */
 export function picture(spec: Picture): Scene & { opening: string[] } {
   const scene = new Scene(spec);

@@ -115,7 +115,10 @@ test('beside another seeder nothing goes blind: both would send the same', () =>
 });
 
 test('far away, a seeder sends what nobody else can have yet to the next one without waiting for an answer', () => {
-  /** Of the last two pieces, of which nobody says that they came: how many are sent to both. The others took so many ms each. */
+  /**
+   * Of the last two pieces, of which nobody says that they came: how many are sent to both. The others took so many ms
+   * each.
+   */
   const sentTwice = (rttMs: number, pieceMs: number): number => {
     const last = 14;
     const none = '.'.repeat(last + 2);

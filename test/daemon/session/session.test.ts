@@ -1,4 +1,5 @@
-// Login, logout, and staying logged in: over restarts, lost leases, sessions that end elsewhere, and trackers that are away.
+// Login, logout, and staying logged in: over restarts, lost leases, sessions that end elsewhere, and trackers that are
+// away.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,10 +15,10 @@ import { TrackerClient } from '../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../daemon/network/trackers/trust.ts';
 import { Session } from '../../../daemon/session/session.ts';
+import { openDaemonDatabase } from '../../../daemon/storage/database/database.ts';
 import { OutboxTable } from '../../../daemon/storage/database/outbox-table.ts';
 import { SettingsTable } from '../../../daemon/storage/database/settings-table.ts';
 import { ShareTable } from '../../../daemon/storage/database/share-table.ts';
-import { openDaemonDatabase } from '../../../daemon/storage/database/database.ts';
 import { Shares } from '../../../daemon/transfers/shares/registry.ts';
 import { failsWith } from '../../harness/fails-with.ts';
 import { until } from '../../harness/until.ts';

@@ -1,4 +1,5 @@
-// A group ends, and strangers make another one of its name: what went on by itself for the first one rests until its user says otherwise.
+// A group ends, and strangers make another one of its name: what went on by itself for the first one rests until its
+// user says otherwise.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';

@@ -1,4 +1,5 @@
-// One code brings a person in: on a computer that has nothing, once and again, through a leader's death; and nobody else's code does.
+// One code brings a person in: on a computer that has nothing, once and again, through a leader's death; and nobody
+// else's code does.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,5 +1,5 @@
-// The second factor at every entrance, with real programs and oathtool's codes. The cases share three trackers, a gateway
-// and two daemons, and each has an account of its own. test/sim/accounts tries the rules in many more orders.
+// The second factor at every entrance, with real programs and oathtool's codes. The cases share three trackers, a
+// gateway and two daemons, and each has an account of its own. test/sim/accounts tries the rules in many more orders.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

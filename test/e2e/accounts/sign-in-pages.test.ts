@@ -1,5 +1,5 @@
-// Passwords and the second factor on both pages, in a real browser, with axe and oathtool. With SHOTS=directory it saves screenshots, at
-// 1,280 and 390 px.
+// Passwords and the second factor on both pages, in a real browser, with axe and oathtool. With SHOTS=directory it
+// saves screenshots, at 1,280 and 390 px.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';

@@ -1,4 +1,5 @@
-// After `mt join` in a desktop's terminal: the icon in Xfce's real panel, its menu, and one notification for each standstill.
+// After `mt join` in a desktop's terminal: the icon in Xfce's real panel, its menu, and one notification for each
+// standstill.
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// mt doctor through real programs: what the trackers tell of clocks and of the daemon's own port, and what they refuse to be used for.
+// mt doctor through real programs: what the trackers tell of clocks and of the daemon's own port, and what they refuse
+// to be used for.
 import { createServer } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// A newcomer without a terminal: the menu entry opens the page, Enter leads through the welcome, and notifications follow.
+// A newcomer without a terminal: the menu entry opens the page, Enter leads through the welcome, and notifications
+// follow.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// The page as a file manager, in a real browser, on a folder that two real daemons sync. With SHOTS=directory it saves screenshots.
+// The page as a file manager, in a real browser, on a folder that two real daemons sync. With SHOTS=directory it saves
+// screenshots.
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -333,7 +334,10 @@ const HOSTILE = {
   'script.txt': '#!/bin/sh\n',
 };
 
-/** Records the reply to each preview request by path. Chromium does not always keep a streamed response's body for Playwright. */
+/**
+ * Records the reply to each preview request by path. Chromium does not always keep a streamed response's body for
+ * Playwright.
+ */
 const RECORD_PREVIEWS = `{
   const realFetch = fetch;
   window.previews = {};

@@ -1,5 +1,6 @@
-// The cluster key and who is trusted: on loopback made once by whoever starts first, elsewhere by `mt-trackerd init` alone; daemons
-// that have no pin off loopback refuse and show what they saw; another key than the known one is refused loudly.
+// The cluster key and who is trusted: on loopback made once by whoever starts first, elsewhere by `mt-trackerd init`
+// alone; daemons that have no pin off loopback refuse and show what they saw; another key than the known one is refused
+// loudly.
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -128,7 +129,8 @@ testOrSkip(
     await bob.ok('download_file', 'lab', 'f', '.');
     safety.is(sha1Of(bob.path('f')), sha1);
 
-    // The cluster is founded anew, under another key: nobody who knew the old one follows, pinned, learned or told to trust.
+    // The cluster is founded anew, under another key: nobody who knew the old one follows, pinned, learned or told to
+    // trust.
     await bobs.stop();
     await Promise.all([...world.trackers.values()].map((tracker) => tracker.stop()));
     const old = fingerprint(world);

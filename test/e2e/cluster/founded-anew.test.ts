@@ -1,4 +1,5 @@
-// All trackers are lost, and their operator founds them again from a backup of yesterday. What people did since is in their folders, and stays.
+// All trackers are lost, and their operator founds them again from a backup of yesterday. What people did since is in
+// their folders, and stays.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// Every way in which a disk can be full makes a real tracker read-only, at its start too, and it goes on by itself when there is room.
+// Every way in which a disk can be full makes a real tracker read-only, at its start too, and it goes on by itself when
+// there is room.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
-// A new cluster key without a pause: the file holds both, trackers restart one by one, the order of the keys is swapped, the old one
-// goes. Daemons that learned the old key by first use follow; a stranger's key is refused all the while.
+// A new cluster key without a pause: the file holds both, trackers restart one by one, the order of the keys is
+// swapped, the old one goes. Daemons that learned the old key by first use follow; a stranger's key is refused all the
+// while.
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// Most trackers are away: a command that surely changed nothing says so, whatever else the daemon has to tell them meanwhile.
+// Most trackers are away: a command that surely changed nothing says so, whatever else the daemon has to tell them
+// meanwhile.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseError } from '../../harness/mt.ts';

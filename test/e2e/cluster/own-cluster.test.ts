@@ -18,7 +18,8 @@ test(
   inWorld(async (world) => {
     const address = world.trackerAddress(1);
     const home = world.env.HOME!;
-    // Both are told where to listen, for tests stay on loopback and leave the usual ports to each other; other arguments they need none.
+    // Both are told where to listen, for tests stay on loopback and leave the usual ports to each other; other
+    // arguments they need none.
     world.env.MT_PEERD_ADDRESS = formatAddress(world.daemon('ann').address);
     const start = () =>
       world.spawn('own tracker', BINS.trackerd, ['--listen', formatAddress(address)], undefined, home);

@@ -1,4 +1,5 @@
-// A tracker that has lost its disk must not found a second cluster, and a daemon that meets one must not lose its session.
+// A tracker that has lost its disk must not found a second cluster, and a daemon that meets one must not lose its
+// session.
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

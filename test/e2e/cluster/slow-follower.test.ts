@@ -1,4 +1,5 @@
-// A large state on real trackers: a follower behind a slow link catches up, and later repairs its state with and without the others.
+// A large state on real trackers: a follower behind a slow link catches up, and later repairs its state with and
+// without the others.
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -57,7 +58,8 @@ clusterTest(test, 'it needs one checkpoint, and its log then repairs its state',
     await ann.command('share_file', { group_id: 'g', file_name: `file ${fileCount}`, manifest });
     written += manifest.length;
   };
-  // Large entries that cost little to apply. They also push earlier ones out of the leader's memory, which manifests do not.
+  // Large entries that cost little to apply. They also push earlier ones out of the leader's memory, which manifests do
+  // not.
   const remove = Array.from({ length: 1_000 }, (_, i) => `${i}`.padEnd(250, 'x'));
   const write = async (): Promise<void> => {
     await ann.command('change_ignore_rules', { group_id: 'g', add: [], remove });
@@ -94,7 +96,8 @@ clusterTest(test, 'it needs one checkpoint, and its log then repairs its state',
   await says(third, /the state was rebuilt from the log/);
   await until('it is ready', () => third.isReady);
 
-  // Without its history it needs another tracker's state. A reader keeps tracker 1 from giving it yet, and its vote is needed meanwhile.
+  // Without its history it needs another tracker's state. A reader keeps tracker 1 from giving it yet, and its vote is
+  // needed meanwhile.
   const reader = new Database(join(cluster.tracker(1).dataDir, 'state.sqlite'), { readonly: true });
   reader.exec('BEGIN').pragma('user_version');
   await ann.command('create_group', { group_id: 'earlier' });

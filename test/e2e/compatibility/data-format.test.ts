@@ -1,4 +1,5 @@
-// Data of every format that a version of ours has written is opened in place by the programs of today (test/fixtures/make-data.ts made it).
+// Data of every format that a version of ours has written is opened in place by the programs of today
+// (test/fixtures/make-data.ts made it).
 import { spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, globSync } from 'node:fs';
 import { basename, join } from 'node:path';

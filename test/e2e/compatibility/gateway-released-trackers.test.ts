@@ -1,4 +1,5 @@
-// Today's gateway with a tracker and a daemon of release 0.4.0, which know no details of rows, no batches for links, and no `as_of`.
+// Today's gateway with a tracker and a daemon of release 0.4.0, which know no details of rows, no batches for links,
+// and no `as_of`.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Folder, manyFiles } from '../../harness/folders.ts';

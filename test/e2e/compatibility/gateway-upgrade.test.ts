@@ -1,5 +1,5 @@
-// What a release has stored for its gateway opens whole: links, logins, app passwords, spooled and partial uploads, and a backup.
-// Its gateway works with today's tracker.
+// What a release has stored for its gateway opens whole: links, logins, app passwords, spooled and partial uploads, and
+// a backup. Its gateway works with today's tracker.
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// A server of release 0.6.0 and one of today exclude each other, whichever runs first. So do the programs that own its data.
+// A server of release 0.6.0 and one of today exclude each other, whichever runs first. So do the programs that own its
+// data.
 import { suite } from 'uvu';
 import { BINS } from '../../harness/program.ts';
 import { unpackRelease } from '../../harness/release.ts';

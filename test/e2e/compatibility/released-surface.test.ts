@@ -1,4 +1,5 @@
-// A script that was written against a release keeps working: no command, flag, configuration key, JSON field, metric or route of one disappears.
+// A script that was written against a release keeps working: no command, flag, configuration key, JSON field, metric or
+// route of one disappears.
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { suite } from 'uvu';

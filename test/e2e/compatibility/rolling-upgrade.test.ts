@@ -1,5 +1,5 @@
-// A cluster of a release becomes one of today, tracker by tracker, while people of both releases work on it. Every program of one
-// release talks to every program of the other on the way, and nothing that was acknowledged is lost.
+// A cluster of a release becomes one of today, tracker by tracker, while people of both releases work on it. Every
+// program of one release talks to every program of the other on the way, and nothing that was acknowledged is lost.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
@@ -87,7 +87,10 @@ async function cannotReplace(publisher: Daemon, name: string): Promise<void> {
   safety.equal(await listed(), before);
 }
 
-/** A file gets a new version while an old daemon has the first one: that copy stays, and the daemon lists and fetches the new one. */
+/**
+ * A file gets a new version while an old daemon has the first one: that copy stays, and the daemon lists and fetches
+ * the new one.
+ */
 async function replace(publisher: Daemon, name: string, old: Daemon): Promise<void> {
   const first = sha1Of(old.path(`got-${name}`));
   const { path, sha1 } = publisher.file(name, 2_000_002, 'second version');

@@ -1,5 +1,5 @@
-// A folder remembers what it last had in common with the group, and tells the truth about what it lacks: only its user's changes are
-// published, all of them are, and the others see its state.
+// A folder remembers what it last had in common with the group, and tells the truth about what it lacks: only its
+// user's changes are published, all of them are, and the others see its state.
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import {

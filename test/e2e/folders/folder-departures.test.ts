@@ -1,4 +1,5 @@
-// Through the real programs: what may not be lost when a copy is given up, a member leaves, or a directory item is unpacked.
+// Through the real programs: what may not be lost when a copy is given up, a member leaves, or a directory item is
+// unpacked.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, rmSync, statSync } from 'node:fs';
 import * as assert from 'uvu/assert';

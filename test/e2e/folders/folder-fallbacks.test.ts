@@ -1,4 +1,5 @@
-// A version that no computer is known to have, with the real programs. test/sim/folder/fallbacks.test.ts has the other cases.
+// A version that no computer is known to have, with the real programs. test/sim/folder/fallbacks.test.ts has the other
+// cases.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// Commands and accidents that put the last copy of a file at risk: the bytes stay, and nothing is deleted for the other members.
+// Commands and accidents that put the last copy of a file at risk: the bytes stay, and nothing is deleted for the other
+// members.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -76,7 +76,8 @@ runSideBySide('folder locks', [
       a.write({ [path]: 'three' });
       await a.ok('unlock', path);
       safety.is((await a.versionsOf(path)).length, 3, 'unlock publishes the last edit, and a mode is no version');
-      // A version that arrives during the lock is writable for a moment. A later file shows that b has read the end of the lock.
+      // A version that arrives during the lock is writable for a moment. A later file shows that b has read the end of
+      // the lock.
       a.write({ 'later.txt': 'later' });
       await b.untilHas('later.txt', 'later');
       await b.untilHas(path, 'three');

@@ -1,4 +1,5 @@
-// What follows a renamed directory, with real programs. test/sim/folder/directory-moves.test.ts has many more combinations.
+// What follows a renamed directory, with real programs. test/sim/folder/directory-moves.test.ts has many more
+// combinations.
 
 import { existsSync } from 'node:fs';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// The page's server on a real folder, without a browser: what it replaces stays in the archive, and it reaches nothing outside the folder.
+// The page's server on a real folder, without a browser: what it replaces stays in the archive, and it reaches nothing
+// outside the folder.
 import { randomBytes } from 'node:crypto';
 import { existsSync, globSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// Private files stay private in a synced folder, and databases and documents in use are left alone: real programs, real SQLite.
+// Private files stay private in a synced folder, and databases and documents in use are left alone: real programs, real
+// SQLite.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';

@@ -1,4 +1,5 @@
-// Whole projects in synced folders: every kind of entry, ignore rules, selection, pause, `mt wait`, and the one-way modes.
+// Whole projects in synced folders: every kind of entry, ignore rules, selection, pause, `mt wait`, and the one-way
+// modes.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, readdirSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// A file leaves a computer only after another daemon has confirmed its copy, and never under a program that writes to it.
+// A file leaves a computer only after another daemon has confirmed its copy, and never under a program that writes to
+// it.
 import {
   closeSync,
   copyFileSync,

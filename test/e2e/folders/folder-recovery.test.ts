@@ -1,4 +1,5 @@
-// Folders that are moved, emptied, restored or cloned, and members who leave or lose their data. None of it is published as a change.
+// Folders that are moved, emptied, restored or cloned, and members who leave or lose their data. None of it is
+// published as a change.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';

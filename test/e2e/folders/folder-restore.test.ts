@@ -1,4 +1,5 @@
-// Private files and lost files with the real programs: a restore of the only tracker, a purge, and .gitignore files that cannot be applied.
+// Private files and lost files with the real programs: a restore of the only tracker, a purge, and .gitignore files
+// that cannot be applied.
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -73,7 +74,10 @@ const STORIES: readonly Story[] = [
     safety.equal(await a.listed(), ['report']);
   },
 
-  /** A group that is created again gets nothing that the former one ignored, even after a command has failed and the daemon was killed. */
+  /**
+   * A group that is created again gets nothing that the former one ignored, even after a command has failed and the
+   * daemon was killed.
+   */
   async function* (scene) {
     const members = [scene.ann, await scene.member('own')] as const;
     yield 'backup';

@@ -1,4 +1,5 @@
-// A group that is larger than the disk, through the real programs: pin, free, sizes, copies, and a first sync that does not fit.
+// A group that is larger than the disk, through the real programs: pin, free, sizes, copies, and a first sync that does
+// not fit.
 import { closeSync, existsSync, openSync, symlinkSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import type { FreeResult, SizeRow } from '../../../codec/control/space-api.ts';

@@ -1,4 +1,5 @@
-// When a folder cannot sync, `mt sync`, `mt status` and `mt doctor` say so alike, and it resumes as soon as the cause is gone.
+// When a folder cannot sync, `mt sync`, `mt status` and `mt doctor` say so alike, and it resumes as soon as the cause
+// is gone.
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -92,7 +93,9 @@ testInScene('a refused edit, a missing folder, a stopped tracker and a limit', n
 
   await setLimit(world, '--files-per-user', '1');
   // A member with a folder may have KEEPER_QUOTA_FACTOR times the limit.
-  const many = Object.fromEntries(Array.from({ length: KEEPER_QUOTA_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
+  const many = Object.fromEntries(
+    Array.from({ length: KEEPER_QUOTA_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]),
+  );
   a.write(many);
   assert.ok((await reports(scene, a, 'attention')).length > 0);
   await setLimit(world, '--files-per-user', '100');

@@ -1,4 +1,5 @@
-// Starting a folder in a directory that has files: the comparison, and what the sync then does. With SHOTS=directory it saves what it sees.
+// Starting a folder in a directory that has files: the comparison, and what the sync then does. With SHOTS=directory it
+// saves what it sees.
 import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';

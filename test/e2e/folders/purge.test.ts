@@ -1,4 +1,5 @@
-// Purging and removing a directory. The oracle searches every file of a folder and of its daemon for the secret's bytes.
+// Purging and removing a directory. The oracle searches every file of a folder and of its daemon for the secret's
+// bytes.
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// Which questions a real terminal gets with --json. One that was added to a released command would stop the scripts of that release.
+// Which questions a real terminal gets with --json. One that was added to a released command would stop the scripts of
+// that release.
 import { stripVTControlCharacters } from 'node:util';
 import * as assert from 'uvu/assert';
 import { RunningMt } from '../../cli/run-mt.ts';

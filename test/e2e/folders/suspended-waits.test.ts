@@ -1,5 +1,5 @@
-// A file that waits for `mt sync --confirm` waits again after a rule has ignored it for a while: with the real programs.
-// test/sim/folder/confirmation.test.ts has the other cases.
+// A file that waits for `mt sync --confirm` waits again after a rule has ignored it for a while: with the real
+// programs. test/sim/folder/confirmation.test.ts has the other cases.
 
 import {
   expectEverywhere,

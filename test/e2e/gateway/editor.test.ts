@@ -1,5 +1,5 @@
-// The text editor in a real browser, for Bob at the gateway and in `mt web`, while Ann changes the same files. The cases of a page share
-// one tab. With SHOTS=directory it saves screenshots.
+// The text editor in a real browser, for Bob at the gateway and in `mt web`, while Ann changes the same files. The
+// cases of a page share one tab. With SHOTS=directory it saves screenshots.
 import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';

@@ -1,5 +1,5 @@
-// Somebody who has only a phone: joins by a web address, manages a group, and deals with a lost laptop. In a real browser 390 px wide,
-// with axe. With SHOTS=directory it saves screenshots, and checks the dark scheme too.
+// Somebody who has only a phone: joins by a web address, manages a group, and deals with a lost laptop. In a real
+// browser 390 px wide, with axe. With SHOTS=directory it saves screenshots, and checks the dark scheme too.
 import { join } from 'node:path';
 import type { Page, Route } from 'playwright-core';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// The gateway with the clients, proxies and crowds that people have: Java, GNOME, cadaver, nginx, a class behind one router, a large form.
+// The gateway with the clients, proxies and crowds that people have: Java, GNOME, cadaver, nginx, a class behind one
+// router, a large form.
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
-// `--domain` against Pebble. Every gateway here is given Pebble's directory, so none can reach a real certificate authority.
+// `--domain` against Pebble. Every gateway here is given Pebble's directory, so none can reach a real certificate
+// authority.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, statSync } from 'node:fs';

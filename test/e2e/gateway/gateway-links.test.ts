@@ -1,4 +1,5 @@
-// Links and WebDAV through a real gateway, with the real curl, unzip and rclone. gateway-promises.test.ts has what SECURITY.md promises.
+// Links and WebDAV through a real gateway, with the real curl, unzip and rclone. gateway-promises.test.ts has what
+// SECURITY.md promises.
 import { mkdirSync, readFileSync, statSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
-// Runs the manual's commands for visitors and WebDAV as they are written, against each refusal and an edit in the middle. Each must get one
-// whole version, or fail.
+// Runs the manual's commands for visitors and WebDAV as they are written, against each refusal and an edit in the
+// middle. Each must get one whole version, or fail.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {

@@ -1,4 +1,5 @@
-// What SECURITY.md promises of the gateway, by the numbers that it has there. gateway-removal.test.ts has those that promise a time.
+// What SECURITY.md promises of the gateway, by the numbers that it has there. gateway-removal.test.ts has those that
+// promise a time.
 import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// What SECURITY.md promises of the gateway within 5 s, by the numbers that it has there. It runs with no other test beside it.
+// What SECURITY.md promises of the gateway within 5 s, by the numbers that it has there. It runs with no other test
+// beside it.
 import type { IncomingMessage } from 'node:http';
 import { runSideBySide, settle } from '../../harness/folders.ts';
 import { basic, downloadPath, Gateway, LARGE, linkTo, MIB, replyTo } from '../../harness/gateway.ts';

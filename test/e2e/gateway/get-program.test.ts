@@ -1,4 +1,5 @@
-// From an invitation's address to a synced folder, in a real browser. The packages are stand-ins; desktop-journey.test.ts installs real ones.
+// From an invitation's address to a synced folder, in a real browser. The packages are stand-ins;
+// desktop-journey.test.ts installs real ones.
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Page } from 'playwright-core';

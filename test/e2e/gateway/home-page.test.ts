@@ -1,4 +1,5 @@
-// Home and History in a real browser, at the gateway and in `mt web`, with axe. With SHOTS=directory it saves screenshots.
+// Home and History in a real browser, at the gateway and in `mt web`, with axe. With SHOTS=directory it saves
+// screenshots.
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';

@@ -1,5 +1,5 @@
-// Thumbnails from the real decoder: alone, behind a gateway and a daemon, and in a browser as wide as a phone. With SHOTS=directory it saves
-// screenshots, and with CASE=text it runs some cases.
+// Thumbnails from the real decoder: alone, behind a gateway and a daemon, and in a browser as wide as a phone. With
+// SHOTS=directory it saves screenshots, and with CASE=text it runs some cases.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -152,7 +152,8 @@ check(
       env.TMPDIR = temporary;
       try {
         safety.ok(heic.includes(SECRET));
-        // A phone stores the rotation twice. Older encoders write only the Exif tag, so an optional box becomes the other.
+        // A phone stores the rotation twice. Older encoders write only the Exif tag, so an optional box becomes the
+        // other.
         if (!heic.includes('irot')) heic.write('irot\x03', heic.indexOf('pixi'));
         const large = (await decoder.decode(heic, true))!;
         using image = vips.Image.newFromBuffer(large);

@@ -1,4 +1,5 @@
-// The upload queue in a real browser, and tus by hand, against the real programs. With SHOTS=directory it saves screenshots.
+// The upload queue in a real browser, and tus by hand, against the real programs. With SHOTS=directory it saves
+// screenshots.
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// The viewer in a real browser: for a member at the gateway, on links, and in `mt web`. Every request and every console error is recorded.
-// With SHOTS=directory it saves screenshots.
+// The viewer in a real browser: for a member at the gateway, on links, and in `mt web`. Every request and every console
+// error is recorded. With SHOTS=directory it saves screenshots.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
@@ -20,7 +20,10 @@ import { World } from '../../harness/world.ts';
 const test = suite('the viewer');
 const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;
 const PHONE = { viewport: { width: 390, height: 780 }, hasTouch: true, ignoreHTTPSErrors: true };
-/** A sandboxed frame otherwise moves to a process of its own, and a call into it at that moment can wait for ever. Its sandbox stays. */
+/**
+ * A sandboxed frame otherwise moves to a process of its own, and a call into it at that moment can wait for ever. Its
+ * sandbox stays.
+ */
 const IN_PROCESS_FRAMES = ['--disable-site-isolation-trials'];
 const ODD = 'Größe #1 + 50% & more?.txt';
 

@@ -1,4 +1,5 @@
-// Writing through WebDAV with app passwords: the real litmus, rclone, GNOME and LibreOffice, and the promises that they do not try.
+// Writing through WebDAV with app passwords: the real litmus, rclone, GNOME and LibreOffice, and the promises that they
+// do not try.
 import { once } from 'node:events';
 import { existsSync, readFileSync, statSync, utimesSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';

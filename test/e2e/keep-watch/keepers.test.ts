@@ -12,7 +12,9 @@ import { until } from '../../harness/until.ts';
 
 const MB = 1024 * 1024;
 
-/** Bytes of all files below, hidden ones too, as the disk counts them: a finished download has two names for a moment. */
+/**
+ * Bytes of all files below, hidden ones too, as the disk counts them: a finished download has two names for a moment.
+ */
 function taken(directory: string): number {
   const files = new Map(filesIn(directory).map((stat) => [stat.ino, stat]));
   return [...files.values()].reduce((sum, { size, blocks }) => sum + Math.min(size, blocks * 512), 0);
@@ -104,7 +106,8 @@ runSideBySide('keepers', [
       await until('the new plan is kept', hasPlan);
       safety.is(readFileSync(`${directory}/plan`, 'utf8'), 'my notes');
 
-      // The publisher removes a file and is gone for good; the owner brings it back from the keeper, the old version too.
+      // The publisher removes a file and is gone for good; the owner brings it back from the keeper, the old version
+      // too.
       await cem.ok('remove_file', 'report');
       await until('it is out of sight', () => !existsSync(`${directory}/report`));
       await cem.member.program.kill();

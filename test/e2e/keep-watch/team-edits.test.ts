@@ -1,4 +1,5 @@
-// A folder of a team in which everybody edits: what one of them does reaches the others, and nobody's file is taken for an edit of his own.
+// A folder of a team in which everybody edits: what one of them does reaches the others, and nobody's file is taken for
+// an edit of his own.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

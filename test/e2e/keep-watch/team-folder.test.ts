@@ -1,4 +1,5 @@
-// One directory that each member watches and keeps: what somebody puts there, renames or edits is the same for all, and nothing comes back.
+// One directory that each member watches and keeps: what somebody puts there, renames or edits is the same for all, and
+// nothing comes back.
 import {
   chmodSync,
   existsSync,

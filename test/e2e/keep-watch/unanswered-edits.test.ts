@@ -1,5 +1,5 @@
-// A daemon that is stopped while it tells the trackers of an edit does not hear whether they took it. Neither that edit nor what a colleague
-// publishes meanwhile is lost, and everybody sees both.
+// A daemon that is stopped while it tells the trackers of an edit does not hear whether they took it. Neither that edit
+// nor what a colleague publishes meanwhile is lost, and everybody sees both.
 import { existsSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// A watched directory: what appears in it and stops changing is shared, over kill -9, logout and the loss of the directory.
+// A watched directory: what appears in it and stops changing is shared, over kill -9, logout and the loss of the
+// directory.
 import { appendFileSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

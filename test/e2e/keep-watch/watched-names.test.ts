@@ -1,5 +1,5 @@
-// A watched directory beside everything else that may have the name of one of its files: nothing is replaced that did not lie there, and
-// what people ended does not come back by itself.
+// A watched directory beside everything else that may have the name of one of its files: nothing is replaced that did
+// not lie there, and what people ended does not come back by itself.
 import { appendFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// Files of a watched directory that get other names: the old one leaves the group after the new one has come, and nothing else does.
+// Files of a watched directory that get other names: the old one leaves the group after the new one has come, and
+// nothing else does.
 import {
   appendFileSync,
   copyFileSync,

@@ -1,4 +1,5 @@
-// Starting at login, and outliving a logout. No service manager runs here: the tests run what the entries say, without a shell or a PATH.
+// Starting at login, and outliving a logout. No service manager runs here: the tests run what the entries say, without
+// a shell or a PATH.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

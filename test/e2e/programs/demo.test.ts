@@ -1,4 +1,5 @@
-// `npm run demo` does what the README says of it, and leaves nothing behind: at its end, with --keep, and on Ctrl-C midway.
+// `npm run demo` does what the README says of it, and leaves nothing behind: at its end, with --keep, and on Ctrl-C
+// midway.
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
-// The Linux download on a computer that runs the last release. packaged.test.ts runs it, since that has built the download.
+// The Linux download on a computer that runs the last release. packaged.test.ts runs it, since that has built the
+// download.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';

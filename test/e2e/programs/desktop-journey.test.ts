@@ -1,5 +1,6 @@
-// A colleague on Linux who types no command: from an invitation's address, through the real download and file manager, to a synced file,
-// and through a restart. The laptop and the server each have a network namespace. With SHOTS=directory it saves screenshots.
+// A colleague on Linux who types no command: from an invitation's address, through the real download and file manager,
+// to a synced file, and through a restart. The laptop and the server each have a network namespace. With
+// SHOTS=directory it saves screenshots.
 import { spawn } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -50,7 +51,10 @@ const CASES = [
 
 const read = (path: string): string | null => orNull(() => readFileSync(path, 'utf8'));
 
-/** The laptop's desktop session. Its xdg-open notes the address, which the test then opens in the browser that it controls. */
+/**
+ * The laptop's desktop session. Its xdg-open notes the address, which the test then opens in the browser that it
+ * controls.
+ */
 class Session {
   readonly #laptop: Computer;
   readonly #desktop: Desktop;

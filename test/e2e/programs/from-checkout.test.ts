@@ -1,4 +1,5 @@
-// The README's way: from the project's folder, through npx, with the project's own tracker_info.txt and no other preparation.
+// The README's way: from the project's folder, through npx, with the project's own tracker_info.txt and no other
+// preparation.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -98,7 +99,8 @@ testOrSkip(test, 'five terminals: npx mt-trackerd 1, 2, 3, npx mt-peerd, npx mt'
     assert.match(listing, 'f.bin');
     assert.match(await run('tracker_status'), 'leader');
     safety.is(sha1Of(join(dir, 'f.bin')), sha1);
-    for (const terminal of [...trackers, peer]) process.kill(-terminal.child.pid!, 'SIGINT'); // Ctrl-C reaches the whole group
+    // Ctrl-C reaches the whole group
+    for (const terminal of [...trackers, peer]) process.kill(-terminal.child.pid!, 'SIGINT');
     await until('all have ended', () =>
       [...trackers, peer].every(({ child }) => child.exitCode !== null || child.signalCode !== null),
     );

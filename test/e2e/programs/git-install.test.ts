@@ -1,4 +1,5 @@
-// `npm install git+file://…`, globally and into a project, outside the checkout: the two installations then share a file.
+// `npm install git+file://…`, globally and into a project, outside the checkout: the two installations then share a
+// file.
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
-// A log line is never worth a service: both daemons go on whatever becomes of their outputs, and log again when that is possible.
+// A log line is never worth a service: both daemons go on whatever becomes of their outputs, and log again when that is
+// possible.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   closeSync,

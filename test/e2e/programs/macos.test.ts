@@ -1,4 +1,5 @@
-// The real programs where Node says that it is macOS (test/harness/macos.cjs): no /proc, names in NFD, shorter paths for sockets.
+// The real programs where Node says that it is macOS (test/harness/macos.cjs): no /proc, names in NFD, shorter paths
+// for sockets.
 import { chmodSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

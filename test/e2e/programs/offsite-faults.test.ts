@@ -1,4 +1,5 @@
-// `mt offsite` under faults, with the system's restic and a small disk as the bucket. The parts share one server, and run in order.
+// `mt offsite` under faults, with the system's restic and a small disk as the bucket. The parts share one server, and
+// run in order.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import {

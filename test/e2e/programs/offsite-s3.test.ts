@@ -1,4 +1,5 @@
-// `mt offsite` with a current restic and a real S3 server, SeaweedFS. `.ci/tools --release` installs both; MT_S3_TOOLS names another directory.
+// `mt offsite` with a current restic and a real S3 server, SeaweedFS. `.ci/tools --release` installs both; MT_S3_TOOLS
+// names another directory.
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

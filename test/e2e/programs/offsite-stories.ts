@@ -120,7 +120,10 @@ async function closedLaptop({ server }: Site, bob: Computer, completeAt: number)
   await server.ok('wait', 'lab');
 }
 
-/** restic has listed the parent before the rename, and so sees neither name. `--exclude` gives that result without a race. */
+/**
+ * restic has listed the parent before the rename, and so sees neither name. `--exclude` gives that result without a
+ * race.
+ */
 async function renameDuringCopy(site: Site, bob: Computer): Promise<void> {
   const rename = async (): Promise<void> => {
     renameSync(bob.path('Team/data'), bob.path('Team/results'));
@@ -179,7 +182,10 @@ async function expectTeamBack(site: Site, server: Computer, content: Content, li
   safety.is(readdirSync(bob.path('then/data')).length, 16);
 }
 
-/** Kills a run at each call of restic. @param restoresEach otherwise the previous copy is restored once, after all kills before the new one. */
+/**
+ * Kills a run at each call of restic.
+ * @param restoresEach otherwise the previous copy is restored once, after all kills before the new one.
+ */
 export async function killedRuns(site: Site, { restoresEach }: { restoresEach: boolean }): Promise<void> {
   const { server } = site;
   const before = contentOf(server.path('Team'));

@@ -1,4 +1,5 @@
-// A team loses every computer, with the system's restic and a directory. offsite-s3.test.ts has the same story with a bucket.
+// A team loses every computer, with the system's restic and a directory. offsite-s3.test.ts has the same story with a
+// bucket.
 import { suite } from 'uvu';
 import { findTool } from '../../../codec/system/base/tools.ts';
 import { whyNo } from '../../harness/gateway.ts';

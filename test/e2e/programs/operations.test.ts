@@ -1,4 +1,5 @@
-// The programs as those who run them see them: configuration, SIGHUP, monitoring, systemd's readiness, life in the background.
+// The programs as those who run them see them: configuration, SIGHUP, monitoring, systemd's readiness, life in the
+// background.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -248,7 +249,8 @@ testOrSkip(
     const verified = spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' });
     assert.equal([verified.status, verified.stdout, verified.stderr], [0, '', '']);
     for (const unit of units.slice(0, 2)) {
-      const args = ['security', '--offline=true', '--threshold=25', unit]; // in tenths: systemd's own daemons have 20 to 90
+      // in tenths: systemd's own daemons have 20 to 90
+      const args = ['security', '--offline=true', '--threshold=25', unit];
       const { status, stdout } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
       assert.is(status, 0, stdout);
     }

@@ -1,5 +1,6 @@
-// An operator's month in a real browser, 390 px wide and with axe. After the set-up she types no command: only colleagues do, on their laptops.
-// With SHOTS=directory it also checks 1,280 px and the dark scheme, and saves screenshots.
+// An operator's month in a real browser, 390 px wide and with axe. After the set-up she types no command: only
+// colleagues do, on their laptops. With SHOTS=directory it also checks 1,280 px and the dark scheme, and saves
+// screenshots.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';

@@ -1,5 +1,6 @@
-// What people download, in a Debian that has nothing else: the package installs there; the one file under three names is a cluster of
-// trackers, two daemons, a gateway and `mt`; and whoever has that file and a code has the group's files.
+// What people download, in a Debian that has nothing else: the package installs there; the one file under three names
+// is a cluster of trackers, two daemons, a gateway and `mt`; and whoever has that file and a code has the group's
+// files.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {

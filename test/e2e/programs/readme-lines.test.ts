@@ -1,5 +1,5 @@
-// Types the README's commands into bash. Only the addresses differ, and `npx` is a script that starts the built program directly.
-// from-checkout.test.ts runs the real npx with the project's own tracker_info.txt.
+// Types the README's commands into bash. Only the addresses differ, and `npx` is a script that starts the built program
+// directly. from-checkout.test.ts runs the real npx with the project's own tracker_info.txt.
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';

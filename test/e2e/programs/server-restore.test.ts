@@ -1,4 +1,5 @@
-// The whole story of a lost server, with the README's commands and every default: it dies, and another computer replaces it.
+// The whole story of a lost server, with the README's commands and every default: it dies, and another computer
+// replaces it.
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

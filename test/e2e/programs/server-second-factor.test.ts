@@ -1,4 +1,5 @@
-// A server that requires a second factor: its first account, the tunnel, an only operator who loses everything, and a restore.
+// A server that requires a second factor: its first account, the tunnel, an only operator who loses everything, and a
+// restore.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeInvitation, encodeInvitation, encodeServerCode } from '../../../codec/auth/invitation.ts';

@@ -73,7 +73,8 @@ run('an upgrade is noticed, systemd keeps the server, and backups go only to the
   safety.equal([warningOf(upgraded, 'OTHER_VERSION'), existsSync(`${disk}/${BACKUP_MARKER}`)], [undefined, true]);
   writeFileSync(server.path('linger'), '');
 
-  // A boot without the disk, by a script that repeats the option. Release 0.5.0 has left a backup below the mount point.
+  // A boot without the disk, by a script that repeats the option. Release 0.5.0 has left a backup below the mount
+  // point.
   await server.ok('server', 'stop');
   renameSync(disk, unmounted);
   mkdirSync(disk);

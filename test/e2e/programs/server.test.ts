@@ -1,4 +1,5 @@
-// `mt server` through the real programs: starting, failing, restarting, backups, and taking over a set-up of release 0.4.0.
+// `mt server` through the real programs: starting, failing, restarting, backups, and taking over a set-up of release
+// 0.4.0.
 import { once } from 'node:events';
 import {
   appendFileSync,

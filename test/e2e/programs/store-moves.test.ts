@@ -1,4 +1,5 @@
-// A store that comes late, moves between disks and computers, and is restored. After each step it alone must serve the group.
+// A store that comes late, moves between disks and computers, and is restored. After each step it alone must serve the
+// group.
 
 import { randomBytes } from 'node:crypto';
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';

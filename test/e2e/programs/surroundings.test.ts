@@ -1,4 +1,5 @@
-// What the computer around the programs may be like: signals, a home on the network, a far tracker with a name, an address that changes.
+// What the computer around the programs may be like: signals, a home on the network, a far tracker with a name, an
+// address that changes.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

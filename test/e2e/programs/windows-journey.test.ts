@@ -1,5 +1,5 @@
-// A colleague on Windows who types no command, as far as Wine is Windows: from an invitation's address through the installer to a synced
-// file, a restart, an upgrade and the uninstaller. With SHOTS=directory it saves screenshots.
+// A colleague on Windows who types no command, as far as Wine is Windows: from an invitation's address through the
+// installer to a synced file, a restart, an upgrade and the uninstaller. With SHOTS=directory it saves screenshots.
 import { execFileSync, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';

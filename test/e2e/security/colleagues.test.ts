@@ -1,5 +1,5 @@
-// Colleagues on the same computer who may write where we share and fetch: nothing private leaves by their links, and nothing lands where
-// they lead. They race real programs.
+// Colleagues on the same computer who may write where we share and fetch: nothing private leaves by their links, and
+// nothing lands where they lead. They race real programs.
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -67,7 +67,8 @@ test(
       await colleague.does('fs.renameSync(aside(args[0]), args[0])', out);
 
       const names = Array.from({ length: 12 }, (_, i) => `f${i}`);
-      // A swap changes the ctime, which restarts the debounce. So the swaps come in bursts, about when the files are read.
+      // A swap changes the ctime, which restarts the debounce. So the swaps come in bursts, about when the files are
+      // read.
       const stop = await colleague.keepsDoing(
         `Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
         if (Date.now() < globalThis.burstAtMs) continue;

@@ -1,5 +1,5 @@
-// A daemon's local access: its control socket is its user's alone and nothing of it is to be had on TCP; what is uploaded is a regular
-// file that the user can read, the one that was hashed as long as it is served, and no other.
+// A daemon's local access: its control socket is its user's alone and nothing of it is to be had on TCP; what is
+// uploaded is a regular file that the user can read, the one that was hashed as long as it is served, and no other.
 import { execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,

@@ -1,5 +1,5 @@
-// Where a download may write: at the place that its user named, under the file's name, and nowhere else, whatever trackers, peers and
-// the disk offer. Each trick on its own.
+// Where a download may write: at the place that its user named, under the file's name, and nowhere else, whatever
+// trackers, peers and the disk offer. Each trick on its own.
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,

@@ -1,5 +1,6 @@
-// Guessing passwords: it takes the same time whether the user exists, it costs waiting per account and per address on every tracker,
-// a killed leader forgets nothing of that, and whoever knows the password elsewhere is not kept out for good.
+// Guessing passwords: it takes the same time whether the user exists, it costs waiting per account and per address on
+// every tracker, a killed leader forgets nothing of that, and whoever knows the password elsewhere is not kept out for
+// good.
 import { randomUUID } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -86,7 +87,8 @@ test(
     const unknown: number[] = [];
     const said = new Set<string>();
     // Each pair from an address and at an account of its own, in turns, so that no limit and no load falls on one side.
-    // More of them while others work on this machine: without the work for unknown users it would be a factor of 20 each time.
+    // More of them while others work on this machine: without the work for unknown users it would be a factor of 20
+    // each time.
     const ratio = () => Math.max(...fastest()) / Math.min(...fastest());
     const fastest = () => [Math.min(...known), Math.min(...unknown)] as const;
     for (let round = 0; round < 16 || (round < 64 && ratio() >= 1.3); round++) {

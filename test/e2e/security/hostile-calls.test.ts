@@ -1,4 +1,5 @@
-// Somebody asks others to dial (call_peer): they dial a member with a ticket, where the trackers see it, seldom, and nobody else ever.
+// Somebody asks others to dial (call_peer): they dial a member with a ticket, where the trackers see it, seldom, and
+// nobody else ever.
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
 import { suite } from 'uvu';

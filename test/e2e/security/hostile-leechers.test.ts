@@ -1,5 +1,6 @@
-// Whoever has no right to a file gets no byte of it, whatever it says in its hello, while a real member downloads undisturbed.
-// The cheats know everything but the keys: names, hashes, addresses, and here even tickets signed by the cluster's own key.
+// Whoever has no right to a file gets no byte of it, whatever it says in its hello, while a real member downloads
+// undisturbed. The cheats know everything but the keys: names, hashes, addresses, and here even tickets signed by the
+// cluster's own key.
 import { createPrivateKey, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
@@ -19,7 +20,10 @@ import { type Daemon, inWorld, type World } from '../../harness/world.ts';
 const MiB = 1 << 20;
 const test = suite('hostile leechers');
 
-/** A group with an honest transfer under way that takes far longer than the cheats do, and a member mallory whose tickets are real. */
+/**
+ * A group with an honest transfer under way that takes far longer than the cheats do, and a member mallory whose
+ * tickets are real.
+ */
 async function scene(world: World) {
   await world.startTracker(1);
   const { alice, bob } = await world.people('alice', 'bob');

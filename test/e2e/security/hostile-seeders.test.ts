@@ -1,5 +1,5 @@
-// Sources that the trackers named and that are worth nothing: they claim every piece and choke, stall, trickle or have none; they
-// announce pieces by the billion. A download with one honest source ends in the time that this one takes.
+// Sources that the trackers named and that are worth nothing: they claim every piece and choke, stall, trickle or have
+// none; they announce pieces by the billion. A download with one honest source ends in the time that this one takes.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import { encodePeerFrame } from '../../../codec/peer/peer-messages.ts';

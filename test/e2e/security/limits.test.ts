@@ -1,5 +1,6 @@
-// What crowds may do to a tracker or a daemon, small enough for every day; `npm run test:limits` runs the same at full size, where
-// the promised times are held against it. Most of these wait for a time-out of ours, so they wait at the same time.
+// What crowds may do to a tracker or a daemon, small enough for every day; `npm run test:limits` runs the same at full
+// size, where the promised times are held against it. Most of these wait for a time-out of ours, so they wait at the
+// same time.
 import { connect, type Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// The open ports, tried by strangers and by members with invalid credentials: no byte of content, no crash, no effect on others.
+// The open ports, tried by strangers and by members with invalid credentials: no byte of content, no crash, no effect
+// on others.
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { connect as tcpConnect } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';

@@ -1,5 +1,6 @@
-// No secret is where it does not belong: everything that the programs wrote while people made accounts, mistyped, changed passwords,
-// shared, downloaded and failed over is read byte by byte afterwards: data directories, logs, answers, process titles, events.
+// No secret is where it does not belong: everything that the programs wrote while people made accounts, mistyped,
+// changed passwords, shared, downloaded and failed over is read byte by byte afterwards: data directories, logs,
+// answers, process titles, events.
 import { createPrivateKey } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -82,7 +83,10 @@ function assertSearched(world: World): void {
   }
 }
 
-/** What the trackers' own tools say of their data; and a copy of all of it, which is searched with the world's directory. */
+/**
+ * What the trackers' own tools say of their data; and a copy of all of it, which is searched with the world's
+ * directory.
+ */
 async function readArchives(world: World, said: Record<string, Buffer>): Promise<void> {
   for (const number of [1, 2, 3]) {
     const dataDir = join(world.dir, 'state', 'mini-torrent', `tracker-${number}`);
@@ -198,7 +202,8 @@ test(
       secret("an invitation's secret", Buffer.from(decodeInvitation(code).secret)),
       secret('a ticket', Buffer.from(ticket.subarray(-64))),
       secret('a field of any ticket', Buffer.from('not_before')),
-      // A session's id opens nothing without its daemon's key; it belongs to its daemon and to the trackers' state, not into what people read.
+      // A session's id opens nothing without its daemon's key; it belongs to its daemon and to the trackers' state, not
+      // into what people read.
       {
         what: 'a session id',
         forms: [Buffer.from(session)],

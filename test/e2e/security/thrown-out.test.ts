@@ -1,11 +1,12 @@
-// Whoever loses a right loses it at once: leave_group, remove_member, logout, revoke_session and stop_share end the transfers that
-// stood on it within 5 s, and others' go on without a pause. The losers are hostile leechers: they go on asking, whatever they are told.
+// Whoever loses a right loses it at once: leave_group, remove_member, logout, revoke_session and stop_share end the
+// transfers that stood on it within 5 s, and others' go on without a pause. The losers are hostile leechers: they go on
+// asking, whatever they are told.
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { verifyTicket, signTicket } from '../../../codec/auth/ticket.ts';
+import { signTicket, verifyTicket } from '../../../codec/auth/ticket.ts';
 import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { encodePeerFrame } from '../../../codec/peer/peer-messages.ts';
 import { pieceSizeFor } from '../../../daemon/pieces/geometry.ts';
@@ -258,7 +259,8 @@ test(
     budget('the pause for others at a late removal', pauses.stop(), PAUSE_MS_MAX);
     safety.not.ok(carol.leecher.isClosed);
 
-    // Tickets are back-dated by the clocks' tolerance: a fresh one after a fresh login must not look like one from before the logout.
+    // Tickets are back-dated by the clocks' tolerance: a fresh one after a fresh login must not look like one from
+    // before the logout.
     const { user, identity, fingerprint } = gone.member;
     const back = await Member.join({
       tracker: real,

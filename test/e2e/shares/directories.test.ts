@@ -1,4 +1,5 @@
-// A directory as one entry of a group: shared, listed, fetched, fetched on from whoever fetched it, and refused where it must be.
+// A directory as one entry of a group: shared, listed, fetched, fetched on from whoever fetched it, and refused where
+// it must be.
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,

@@ -1,4 +1,5 @@
-// Shares that live long: files are moved, edited, and rot. What the daemon notices, whom it tells, and what it repairs by itself.
+// Shares that live long: files are moved, edited, and rot. What the daemon notices, whom it tells, and what it repairs
+// by itself.
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -50,7 +51,10 @@ async function seedersOf(daemon: Daemon, name: string): Promise<string[]> {
   return seeders.map(({ user_id, pieces, complete }) => (complete ? user_id : `${user_id} ${pieces}`)).sort();
 }
 
-/** Other bytes in these pieces, with size and mtime as they were. A daemon of `startBlind` takes that for a failing disk. */
+/**
+ * Other bytes in these pieces, with size and mtime as they were. A daemon of `startBlind` takes that for a failing
+ * disk.
+ */
 function rot(path: string, ...pieces: number[]): void {
   rotAt(path, ...pieces.map((piece) => piece * PIECE + 10));
 }
@@ -71,7 +75,10 @@ const isAt = (daemon: Daemon, name: string, path: string) => async () => {
   return share.state === 'shared' && share.path === path;
 };
 
-/** No program can write without setting the ctime, so this daemon is shown the mtime in its place, as after a write through mmap. */
+/**
+ * No program can write without setting the ctime, so this daemon is shown the mtime in its place, as after a write
+ * through mmap.
+ */
 async function startBlind(world: World, daemon: Daemon): Promise<void> {
   const code = `import fs from 'node:fs/promises'; import { syncBuiltinESMExports } from 'node:module';
     const { lstat } = fs;

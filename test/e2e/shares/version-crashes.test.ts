@@ -17,7 +17,10 @@ const MIB = 1024 * 1024;
 const NEW_BYTES = 6 * MIB;
 const test = suite('version crashes');
 
-/** Who is killed, when which part of the new bytes is on the wire. After all of them, the new version is about to take its name. */
+/**
+ * Who is killed, when which part of the new bytes is on the wire. After all of them, the new version is about to take
+ * its name.
+ */
 const KILLS = [
   ['bob', 0.1],
   ['alice', 0.3],

@@ -1,5 +1,5 @@
-// What else happens to files that have versions: they become directories, lose their content or their rights, grow while they are watched,
-// are open in a program, or are replaced again while somebody fetches them.
+// What else happens to files that have versions: they become directories, lose their content or their rights, grow
+// while they are watched, are open in a program, or are replaced again while somebody fetches them.
 import {
   appendFileSync,
   chmodSync,

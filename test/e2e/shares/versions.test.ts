@@ -1,5 +1,5 @@
-// Files change: a new version takes the place of the one before it, and only what differs travels. Bytes are counted on the
-// wire, both ways, with handshakes and hints.
+// Files change: a new version takes the place of the one before it, and only what differs travels. Bytes are counted on
+// the wire, both ways, with handshakes and hints.
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

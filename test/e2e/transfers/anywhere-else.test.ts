@@ -1,4 +1,5 @@
-// The networks that anywhere.test.ts leaves out, a laptop that changes between them, and a server without relay or tunnel.
+// The networks that anywhere.test.ts leaves out, a laptop that changes between them, and a server without relay or
+// tunnel.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CELLS, PASSWORD } from '../../harness/anywhere.ts';

@@ -1,4 +1,5 @@
-// The README's server from home: behind an office router, and behind nginx with one open port. anywhere-else.test.ts has the other networks.
+// The README's server from home: behind an office router, and behind nginx with one open port. anywhere-else.test.ts
+// has the other networks.
 import { suite } from 'uvu';
 import { CELLS } from '../../harness/anywhere.ts';
 import { isInCi, testCell } from './anywhere-cells.ts';

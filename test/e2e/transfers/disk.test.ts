@@ -1,4 +1,5 @@
-// Destinations that are full or read-only. Root may write anywhere, so both are real file systems, mounted for the test.
+// Destinations that are full or read-only. Root may write anywhere, so both are real file systems, mounted for the
+// test.
 import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// Peers on far lines, in namespaces whose lines are shaped: a lone far source is read over several connections, and is one peer all the same.
+// Peers on far lines, in namespaces whose lines are shaped: a lone far source is read over several connections, and is
+// one peer all the same.
 import { execFileSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
-// Disks from Windows and cameras, on both sides: shared from one and fetched to another, with a crash and a new version in between. What such
-// a disk does not take is refused at the start; all else arrives under its own name.
+// Disks from Windows and cameras, on both sides: shared from one and fetched to another, with a crash and a new version
+// in between. What such a disk does not take is refused at the start; all else arrives under its own name.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

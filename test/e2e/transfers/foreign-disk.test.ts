@@ -1,5 +1,5 @@
-// A USB stick with the rules of Windows as a destination: what it cannot take is refused at the start, in a sentence that names the name,
-// and nothing is left there.
+// A USB stick with the rules of Windows as a destination: what it cannot take is refused at the start, in a sentence
+// that names the name, and nothing is left there.
 import { mkdirSync, readdirSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// Who can fetch from whom, wherever they are: behind routers, with addresses that change. Real routers, in namespaces of their own.
+// Who can fetch from whom, wherever they are: behind routers, with addresses that change. Real routers, in namespaces
+// of their own.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';

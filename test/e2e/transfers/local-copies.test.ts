@@ -1,4 +1,5 @@
-// Every kind of copy on this computer, with every reader. Bob has published the files and is off, and Ann has their bytes under other names.
+// Every kind of copy on this computer, with every reader. Bob has published the files and is off, and Ann has their
+// bytes under other names.
 
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -30,7 +31,10 @@ const wantedBy = (group: string, reader: string) =>
 interface Kind {
   /** Gives Ann the bytes. */
   readonly make: (ann: Folder, bob: Folder) => Promise<unknown>;
-  /** The name under which another member reads `cat-large` from her. The trackers count a single share under its own name only. */
+  /**
+   * The name under which another member reads `cat-large` from her. The trackers count a single share under its own
+   * name only.
+   */
   readonly served: readonly string[] | null;
 }
 

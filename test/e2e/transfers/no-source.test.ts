@@ -1,5 +1,5 @@
-// The one row of the exit table that takes half a minute whatever the machine: a download without any source. Alone, because it only
-// waits: the gate runs it beside everything else.
+// The one row of the exit table that takes half a minute whatever the machine: a download without any source. Alone,
+// because it only waits: the gate runs it beside everything else.
 import { existsSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

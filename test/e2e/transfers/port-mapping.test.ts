@@ -1,4 +1,5 @@
-// A home router that passes a port on when its user's daemon asks: real networks, and a small real responder in the router.
+// A home router that passes a port on when its user's daemon asks: real networks, and a small real responder in the
+// router.
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// Why nothing moves: each reason that show_downloads can give, brought about for real, as a line for people and a code for programs.
+// Why nothing moves: each reason that show_downloads can give, brought about for real, as a line for people and a code
+// for programs.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';

@@ -1,5 +1,5 @@
-// One random history of logins, codes, resets and policies. After every log entry, the trackers must agree with model.ts
-// on who is logged in, and on each account's second factor.
+// One random history of logins, codes, resets and policies. After every log entry, the trackers must agree with
+// model.ts on who is logged in, and on each account's second factor.
 import { createHmac } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { factorStatusOf } from '../../../cluster/state/access/second-factor.ts';
@@ -36,7 +36,10 @@ interface Request {
   readonly retry: (() => Promise<Checked>) | null;
 }
 
-/** @returns how often each kind of request was admitted and refused. @throws Error at the first difference from the model. */
+/**
+ * @returns how often each kind of request was admitted and refused.
+ * @throws Error at the first difference from the model.
+ */
 export async function runHistory(seed: number): Promise<Map<string, number>> {
   const history = new History(seed);
   try {

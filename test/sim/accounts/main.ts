@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 
 const { values, positionals } = parseArgs({
-allowPositionals: true,
+  allowPositionals: true,
   options: {
     seeds: { type: 'string', default: '200' },
     start: { type: 'string', default: '1' },
@@ -13,11 +13,11 @@ allowPositionals: true,
 
 async function runSeeds(first: number, count: number): Promise<boolean> {
   const { runHistory } = await import('./history.ts');
-const { runStaffHistory } = await import('./staff.ts');
+  const { runStaffHistory } = await import('./staff.ts');
   for (let seed = first; seed < first + count; seed++) {
     try {
       await runHistory(seed);
-runStaffHistory(seed);
+      runStaffHistory(seed);
     } catch (error) {
       console.log(`seed ${seed} FAILED: ${(error as Error).message}\nAgain: npm run sim:accounts -- --seed ${seed}`);
       return false;

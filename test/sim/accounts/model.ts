@@ -1,4 +1,5 @@
-// What the manual promises about logins, written without the product's rules. It knows what each request really carried.
+// What the manual promises about logins, written without the product's rules. It knows what each request really
+// carried.
 import type { FactorStatus } from '../../../codec/tracker/factor-rpc.ts';
 
 export const STEP_MS = 30_000;

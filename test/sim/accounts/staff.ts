@@ -123,7 +123,9 @@ class StaffHistory {
       ['operator_remove', true, () => asOperator(world, 'operator_remove', { user_id, successor: null, yes: true })],
     ]);
     const groups = GROUPS.filter((group) => this.#isMember(user_id, group));
-    const plan = isRemoval ? planRemoval(world.state, user, null, NO_VIEWER) : planSuspension(world.state, user, NO_VIEWER);
+    const plan = isRemoval
+      ? planRemoval(world.state, user, null, NO_VIEWER)
+      : planSuspension(world.state, user, NO_VIEWER);
     this.#shutOut(way, user_id, this.#codes, () => ok(send()) && plan);
     for (const group of groups) this.#requireRefused(user_id, this.#into(group), way);
   }

@@ -1,6 +1,7 @@
-// The real state machine (cluster/state) as a simulated node holds it: applied entry by entry, saved to bytes, brought back. Under rules 4
-// those are the bytes of its database. Before, they are a snapshot of the earlier releases, which is converted when it is loaded.
-// There are two versions of the program: the second one knows a command more, as the next release of the real one will.
+// The real state machine (cluster/state) as a simulated node holds it: applied entry by entry, saved to bytes, brought
+// back. Under rules 4 those are the bytes of its database. Before, they are a snapshot of the earlier releases, which
+// is converted when it is loaded. There are two versions of the program: the second one knows a command more, as the
+// next release of the real one will.
 
 import { createHash } from 'node:crypto';
 import type { Entry } from '../../../cluster/raft/types.ts';

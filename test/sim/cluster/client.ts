@@ -1,5 +1,5 @@
-// A simulated user: sends real commands, retries with the same request id wherever a leader may be, and writes down what it
-// saw. What it could not learn stays unknown for ever.
+// A simulated user: sends real commands, retries with the same request id wherever a leader may be, and writes down
+// what it saw. What it could not learn stays unknown for ever.
 import { createHash } from 'node:crypto';
 import { fromHex } from '../../../cluster/state/base/bytes.ts';
 import { encodeCommand, stampCommand } from '../../../cluster/state/log/commands.ts';
@@ -301,8 +301,8 @@ export class SimClient {
 const isRead = ({ op }: SimInput) => op === 'look' || op === 'recall';
 
 /**
- * One invitation a group: its id and secret are made of the group's name. The model knows no time, and trackers whose calendars differ
- * may count an hour too many whenever the leader changes: a day is over within a bad minute.
+ * One invitation a group: its id and secret are made of the group's name. The model knows no time, and trackers whose
+ * calendars differ may count an hour too many whenever the leader changes: a day is over within a bad minute.
  */
 function commandOf(input: SimInput): [type: string, payload: object] {
   const group_id = input.group;

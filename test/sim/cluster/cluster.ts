@@ -1,5 +1,5 @@
-// A whole simulated cluster: nodes, network, clients, checkers, and what an operator or a real tracker would do around them
-// (restart what crashed, bring wiped members back through the log, grow and shrink).
+// A whole simulated cluster: nodes, network, clients, checkers, and what an operator or a real tracker would do around
+// them (restart what crashed, bring wiped members back through the log, grow and shrink).
 import type { InstallSnapshot, Message } from '../../../cluster/raft/messages.ts';
 import type { Membership, MembershipChange, NodeId, Output } from '../../../cluster/raft/types.ts';
 import { futureCommand, type Program } from './app.ts';
@@ -61,8 +61,8 @@ export class SimCluster {
   }
 
   /**
-   * Some member's disk lost what it may have promised, and it is not whole again. An operator who removes a healthy one in the
-   * very moment asks for a dead cluster: a leader learns of a loss only after an election timeout.
+   * Some member's disk lost what it may have promised, and it is not whole again. An operator who removes a healthy one
+   * in the very moment asks for a dead cluster: a leader learns of a loss only after an election timeout.
    */
   get isAnyHurt(): boolean {
     return this.#hurt.size > 0;
@@ -91,7 +91,9 @@ export class SimCluster {
     return text;
   }
 
-  /** Damages a log however many others are: its tracker leaves it in place, so the cluster may stall, but loses nothing. */
+  /**
+   * Damages a log however many others are: its tracker leaves it in place, so the cluster may stall, but loses nothing.
+   */
   rotUnattended(node: SimNode, downMs: number, rottenMs: number): string | null {
     if (!this.#wanted.has(node.number) || this.#hurt.has(node)) return null;
     const text = this.rot(node, downMs);
@@ -141,8 +143,8 @@ export class SimCluster {
   }
 
   /**
-   * One tracker after the other is restarted with the next version of the program. Then a command is logged that only this one
-   * knows; a careless operator does not wait for the last.
+   * One tracker after the other is restarted with the next version of the program. Then a command is logged that only
+   * this one knows; a careless operator does not wait for the last.
    */
   upgrade(everyMs: number, careless: boolean): string | null {
     if (this.#program === 2) return null;
@@ -302,7 +304,8 @@ export class SimCluster {
     const { voters, learners } = leader.raft!.status().membership;
     for (const id of [...voters, ...learners]) {
       const node = this.nodes[numberOf(id) - 1]!;
-      // The only voter goes when there is another; the core refuses it, and asking again would keep the learners from promotion.
+      // The only voter goes when there is another; the core refuses it, and asking again would keep the learners from
+      // promotion.
       if (voters.length === 1 && voters[0] === id) continue;
       if (!this.#wanted.has(node.number) || (node.isUp && node.id !== id)) return { op: 'remove', node: id };
     }

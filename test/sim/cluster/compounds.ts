@@ -1,5 +1,5 @@
-// Faults in several acts: each brings about one story that single faults, thrown at random, hardly ever tell. Those of a run are
-// drawn from a generator of their own, and only some seeds have any: the others stay what they were.
+// Faults in several acts: each brings about one story that single faults, thrown at random, hardly ever tell. Those of
+// a run are drawn from a generator of their own, and only some seeds have any: the others stay what they were.
 import { filler } from './app.ts';
 import type { SimCluster } from './cluster.ts';
 import type { SimNode } from './node.ts';
@@ -41,7 +41,10 @@ function when(cluster: SimCluster, limitMs: number, ready: () => boolean, act: (
 }
 
 export const COMPOUNDS = {
-  /** A follower that applies slowly is cut off until the others have purged what it needs, and is sent a snapshot while it still applies. */
+  /**
+   * A follower that applies slowly is cut off until the others have purged what it needs, and is sent a snapshot while
+   * it still applies.
+   */
   late_snapshot: (cluster, random) => {
     const roles = cast(cluster, random);
     if (!roles) return null;
@@ -71,8 +74,8 @@ export const COMPOUNDS = {
     return `${victim.id} applies slowly and is cut off until it needs a snapshot`;
   },
   /**
-   * One leader after the other is cut off, with a clock so slow that it believes for long that it leads, while the others notice
-   * at once and go on without it: whoever asks the old one must not be told what was.
+   * One leader after the other is cut off, with a clock so slow that it believes for long that it leads, while the
+   * others notice at once and go on without it: whoever asks the old one must not be told what was.
    */
   deposed_leaders: (cluster, random) => {
     if (!cast(cluster, random)) return null;
@@ -98,8 +101,8 @@ export const COMPOUNDS = {
 
 export const RESTARTS = {
   /**
-   * A deposed leader has a long tail that nobody else has, and restarts just when the new one has heard it. So it is asked from far
-   * back, in messages that agree with its log and tell of a commit beyond them.
+   * A deposed leader has a long tail that nobody else has, and restarts just when the new one has heard it. So it is
+   * asked from far back, in messages that agree with its log and tell of a commit beyond them.
    */
   stale_tail: (cluster, random) => {
     const roles = cast(cluster, random);

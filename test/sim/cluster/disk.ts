@@ -1,6 +1,6 @@
-// A model of one tracker's disk: writes are transactions that become durable in order, some time after they are submitted.
-// A crash keeps a random prefix of what was under way; a lying disk may lose durable rows too; a byte may rot.
-// What stands outside the database (the durable mark, the boot counter) survives all of that but a wipe.
+// A model of one tracker's disk: writes are transactions that become durable in order, some time after they are
+// submitted. A crash keeps a random prefix of what was under way; a lying disk may lose durable rows too; a byte may
+// rot. What stands outside the database (the durable mark, the boot counter) survives all of that but a wipe.
 import type { Entry, HardState, Index, LogReader, SnapshotMeta, Write } from '../../../cluster/raft/types.ts';
 import type { Prng } from './prng.ts';
 import type { World } from './world.ts';
@@ -34,7 +34,10 @@ export class SimDisk {
   /** No transaction ends before this time: a stalled disk. */
   stalledUntil = 0;
   full = false;
-  /** The snapshot's bytes are damaged. `rebuild`: the log's history can make them again. `borrow`: only another tracker can help. */
+  /**
+   * The snapshot's bytes are damaged. `rebuild`: the log's history can make them again. `borrow`: only another tracker
+   * can help.
+   */
   stateDamage: 'rebuild' | 'borrow' | null = null;
   readonly #world: World;
   readonly #random: Prng;
@@ -198,7 +201,10 @@ export class SimDisk {
     });
   }
 
-  /** What was cut off before it does not come back: the log ends at the snapshot, unless entries that match reach beyond it. */
+  /**
+   * What was cut off before it does not come back: the log ends at the snapshot, unless entries that match reach beyond
+   * it.
+   */
   #install(snapshot: StoredSnapshot): void {
     const { index, term } = snapshot.meta;
     const end = this.#first + this.#entries.length - 1;

@@ -1,5 +1,5 @@
-// The faults that a run throws at its cluster. Planned before the run, each with a seed of its own, so that a failing run can
-// be repeated with some of them left out.
+// The faults that a run throws at its cluster. Planned before the run, each with a seed of its own, so that a failing
+// run can be repeated with some of them left out.
 
 import { filler } from './app.ts';
 import type { SimCluster } from './cluster.ts';
@@ -31,8 +31,8 @@ const FAULTS = {
     return 'leaders die one after another';
   },
   /**
-   * Leaders that reach nobody, or die while they tell what they have: logs that end in entries of many terms, each on a few nodes
-   * (figure 8 of the Raft paper, which needs four leaderships in the right order).
+   * Leaders that reach nobody, or die while they tell what they have: logs that end in entries of many terms, each on a
+   * few nodes (figure 8 of the Raft paper, which needs four leaderships in the right order).
    */
   half_leaders: (cluster, random) => {
     const untilMs = cluster.world.now + random.int(2_000, 6_000);

@@ -14,7 +14,9 @@ export type GroupInput =
 export type SimInput =
   | GroupInput
   | { readonly op: 'invite' | 'enter' | 'revoke'; readonly group: string; readonly user: string }
-  /** Publishes the group's plan anew. `seen`: the content that the user last published there; null: whatever is there. */
+  /**
+   * Publishes the group's plan anew. `seen`: the content that the user last published there; null: whatever is there.
+   */
   | {
       readonly op: 'replace';
       readonly group: string;
@@ -166,7 +168,10 @@ function fallenBack(plan: readonly Version[]): readonly Version[] {
   return held ? [...plan.filter((one) => one !== held), held] : plan;
 }
 
-/** For whoever fetches the newest, it takes the place of the latest that was there; what is gone is for the owner, who published it, and keepers. */
+/**
+ * For whoever fetches the newest, it takes the place of the latest that was there; what is gone is for the owner, who
+ * published it, and keepers.
+ */
 function fetched(group: Group, { user, content }: { user: string; content: string }) {
   const { plan, gone, owner, keepers } = group;
   const take = (versions: readonly Version[]) =>

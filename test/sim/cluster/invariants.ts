@@ -1,6 +1,7 @@
-// Raft's safety, checked from outside at every step (Ongaro and Ousterhout 2014, figure 3, and what RAFT papers leave to
-// implementers): one leader a term, logs that match, leaders that have all that was committed, state machines that agree,
-// commits that stand on a quorum of durable logs and never change, indexes in order. Keeps the good copy of every committed entry.
+// Raft's safety, checked from outside at every step (Ongaro and Ousterhout 2014, figure 3, and what RAFT papers leave
+// to implementers): one leader a term, logs that match, leaders that have all that was committed, state machines that
+// agree, commits that stand on a quorum of durable logs and never change, indexes in order. Keeps the good copy of
+// every committed entry.
 import { decodeMembership } from '../../../cluster/raft/membership.ts';
 import type { Entry, Index, NodeId, Output, Status, Term } from '../../../cluster/raft/types.ts';
 import type { SimNode } from './node.ts';
@@ -157,7 +158,9 @@ export class Invariants {
     }
   }
 
-  /** Somebody says for the first time that this is committed: a quorum must hold it durably, crashed members included. */
+  /**
+   * Somebody says for the first time that this is committed: a quorum must hold it durably, crashed members included.
+   */
   #onQuorum(node: SimNode, entry: Entry): void {
     const own = node.raft!.status();
     // What counted was the leader's membership: maybe one that this node has not heard of, or that it replaced since.

@@ -1,4 +1,5 @@
-// npm run sim -- --seed N            replays one seed with a readable timeline; a failing one is cut short to what matters
+// npm run sim -- --seed N            replays one seed with a readable timeline; a failing one is cut short to what
+// matters
 // npm run sim -- --seeds N [--start S] [--seconds T] [--stop-at-first]   many, on all cores
 // npm run sim -- --mutants [name]    puts known bugs back, one by one; each must be caught
 import { availableParallelism } from 'node:os';
@@ -7,7 +8,10 @@ import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import { checkMutants } from './mutants.ts';
 import { type RunResult, runSeed, shrink } from './run.ts';
 
-/** Nearly everything that a run makes is garbage within a virtual second: a twentieth of the time is saved by moving little of it. */
+/**
+ * Nearly everything that a run makes is garbage within a virtual second: a twentieth of the time is saved by moving
+ * little of it.
+ */
 const YOUNG_GENERATION_MB = 192;
 
 if (isMainThread) await main();

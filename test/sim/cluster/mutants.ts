@@ -1,5 +1,5 @@
-// Does the simulator see what it must? Each known consensus bug is put back, by an edit of a copy of the sources, and must be
-// caught within a number of seeds. Nothing of this is in the shipped code.
+// Does the simulator see what it must? Each known consensus bug is put back, by an edit of a copy of the sources, and
+// must be caught within a number of seeds. Nothing of this is in the shipped code.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
 const RAFT = 'cluster/raft';

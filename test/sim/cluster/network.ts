@@ -1,4 +1,5 @@
-// A network of datagrams: loss, duplication, delay (so reordering), clogged links, partitions that may be partial or one-way.
+// A network of datagrams: loss, duplication, delay (so reordering), clogged links, partitions that may be partial or
+// one-way.
 import type { Prng } from './prng.ts';
 import type { World } from './world.ts';
 

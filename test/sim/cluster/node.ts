@@ -1,5 +1,6 @@
-// One simulated tracker: the real core and the real state machine, driven in the order that core.ts prescribes, on a modelled
-// disk and network. Also what a real tracker does beside consensus: snapshots, compaction, taking back a wiped neighbour.
+// One simulated tracker: the real core and the real state machine, driven in the order that core.ts prescribes, on a
+// modelled disk and network. Also what a real tracker does beside consensus: snapshots, compaction, taking back a wiped
+// neighbour.
 import { createRaft } from '../../../cluster/raft/core.ts';
 import { decodeMembership } from '../../../cluster/raft/membership.ts';
 import type { InstallSnapshot, Message } from '../../../cluster/raft/messages.ts';
@@ -345,7 +346,9 @@ export class SimNode {
     if (accepted.term === entry.term) this.#settle(accepted.ref, { ok: true, reply });
   }
 
-  /** Applying is at rest, by the core's promise: an entry that was still to be applied would now come after a later one. */
+  /**
+   * Applying is at rest, by the core's promise: an entry that was still to be applied would now come after a later one.
+   */
   #install(index: Index, term: number, membership: Membership, state: Uint8Array): void {
     this.app = App.load(state, this.app.program);
     this.appliedIndex = index;

@@ -1,5 +1,6 @@
-// Damage on any subset of the trackers at any moment, and the repairs that cluster/supervisor.ts makes. The oracle is the simulator's usual
-// one: no committed entry changes or goes missing, and every acknowledged command is in the final state.
+// Damage on any subset of the trackers at any moment, and the repairs that cluster/supervisor.ts makes. The oracle is
+// the simulator's usual one: no committed entry changes or goes missing, and every acknowledged command is in the final
+// state.
 import { App } from './app.ts';
 import type { SimCluster } from './cluster.ts';
 import type { Inject } from './compounds.ts';

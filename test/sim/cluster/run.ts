@@ -1,4 +1,5 @@
-// One seed from start to verdict: chaos under invariants, then healing, convergence within a bound, and the clients' history.
+// One seed from start to verdict: chaos under invariants, then healing, convergence within a bound, and the clients'
+// history.
 import { App } from './app.ts';
 import { SimCluster } from './cluster.ts';
 import { type Fault, inject, planCompounds, planFaults } from './faults.ts';
@@ -146,7 +147,10 @@ function converge(world: World, cluster: SimCluster): number {
   return world.now - healedAt;
 }
 
-/** Event sourcing: all that was ever committed, applied once more to nothing, is the state that the nodes came to by way of snapshots. */
+/**
+ * Event sourcing: all that was ever committed, applied once more to nothing, is the state that the nodes came to by way
+ * of snapshots.
+ */
 function replayFromZero(cluster: SimCluster): void {
   const app = App.empty(2);
   const hashes = new Map<number, string>();

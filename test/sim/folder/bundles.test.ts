@@ -230,7 +230,9 @@ play(
   },
 );
 
-/** What makes a keeper take the bundle `t` for a directory, or give its name away, and what the group then gets back. */
+/**
+ * What makes a keeper take the bundle `t` for a directory, or give its name away, and what the group then gets back.
+ */
 const AT_KEEPER: Record<string, [happen: (script: Script) => unknown, expected: string]> = {
   'one of its files is edited at the keeper': [({ bob }) => sh(bob, 'put t/b'), 't/a t/c/a'],
   'a directory has its name': [

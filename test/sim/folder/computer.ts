@@ -1,4 +1,5 @@
-// One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
+// One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die
+// at any step.
 import Database from 'better-sqlite3';
 import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
 import { SharedDisk } from '../../../daemon/folder/core/shared-disk.ts';
@@ -172,7 +173,8 @@ export class Computer {
         ...peersOf(sim, this, process),
         trackers: running.trackers,
         log: { error, warn } as never,
-        // Sums of consecutive numbers would often equal a token from before a restore, which random ones all but never do.
+        // Sums of consecutive numbers would often equal a token from before a restore, which random ones all but never
+        // do.
         newToken: () => new Prng(sim.newToken()).int(1, 2 ** 20 - 1),
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
@@ -224,7 +226,10 @@ export class Computer {
     for (const sql of this.#databases) sql.close();
   }
 
-  /** Runs one command of the user at a time. It may fail, as when the folder is missing. @returns false if it cannot be given now. */
+  /**
+   * Runs one command of the user at a time. It may fail, as when the folder is missing.
+   * @returns false if it cannot be given now.
+   */
   command(work: (engine: Engine) => Promise<unknown>): boolean {
     const { running } = this;
     if (!running || this.isCommanded) return false;

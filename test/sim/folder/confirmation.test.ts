@@ -1,4 +1,5 @@
-// Scripted cases of files that wait for `mt sync --confirm` after a purge, or below a .gitignore that cannot be applied whole.
+// Scripted cases of files that wait for `mt sync --confirm` after a purge, or below a .gitignore that cannot be applied
+// whole.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withCause } from '../../../codec/causes/causes.ts';

@@ -1,5 +1,6 @@
-// The oracle that a deleted file does not come back. A deletion binds in two ways: one of a synced file is published, and one that the
-// trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and later deletions bind again.
+// The oracle that a deleted file does not come back. A deletion binds in two ways: one of a synced file is published,
+// and one that the trackers have applied is undone by no daemon. Each exception ends the claim for single texts, and
+// later deletions bind again.
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';
 import { conflictOriginalOf } from '../../../daemon/base/system/conflict-name.ts';
@@ -69,7 +70,10 @@ export class Deletions {
     }
   }
 
-  /** A file may fall back to its own earlier text, although a copy of that text was deleted. @param before as in `onCommitted`. */
+  /**
+   * A file may fall back to its own earlier text, although a copy of that text was deleted.
+   * @param before as in `onCommitted`.
+   */
   onReleased(steps: readonly LoggedStep[], before: readonly Change[]): void {
     if (this.#applied.size === 0) return;
     const { trackers } = this.#sim;
@@ -104,7 +108,10 @@ export class Deletions {
     this.#pending.delete(hashOf(node.text));
   }
 
-  /** A directory has become a conflict copy. A later deletion of the original does not concern its files, however long they wait to be published. */
+  /**
+   * A directory has become a conflict copy. A later deletion of the original does not concern its files, however long
+   * they wait to be published.
+   */
   onConflictCopy(computer: Computer, root: string): void {
     for (const [path, node] of filesOn(computer))
       if (path.startsWith(`${root}/`) && !this.#applied.has(hashOf(node.text))) this.#changed.set(node, computer);
@@ -139,7 +146,10 @@ export class Deletions {
     this.#unaware.add(computer);
   }
 
-  /** A folder cannot tell which files of a bundle its user has changed, unless it has hashed them before. They then all count as edited. */
+  /**
+   * A folder cannot tell which files of a bundle its user has changed, unless it has hashed them before. They then all
+   * count as edited.
+   */
   afterUserAction(computer: Computer): void {
     if (this.#sim.bundles.size === 0) return;
     const query = 'SELECT lower(hex(hash)) FROM manifests WHERE tree IS NOT NULL AND members IS NOT NULL';

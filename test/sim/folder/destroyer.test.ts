@@ -1,4 +1,5 @@
-// Scripted cases for the facts on which an archived file is deleted, or confirmed to a computer that then deletes its own.
+// Scripted cases for the facts on which an archived file is deleted, or confirmed to a computer that then deletes its
+// own.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errno, type Node } from './file-system.ts';

@@ -1,4 +1,5 @@
-// Scripted cases of the real engine: what belongs to an entry moves with it and ends with it, whether or not its daemon is running.
+// Scripted cases of the real engine: what belongs to an entry moves with it and ends with it, whether or not its daemon
+// is running.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
@@ -16,7 +17,10 @@ function play(name: string, body: (script: Script) => Promise<void>): void {
 
 const AWAYS = ['online', 'offline', 'stopped'] as const;
 
-/** Runs each of the commands, separated by ` | `, at one desk and lets the world come to rest, while the other desk is away. */
+/**
+ * Runs each of the commands, separated by ` | `, at one desk and lets the world come to rest, while the other desk is
+ * away.
+ */
 async function during({ sim }: Script, [absent, away]: [Desk, string], desk: Desk, commands: string): Promise<void> {
   if (away === 'stopped') absent.computer.kill();
   if (away === 'offline') absent.computer.isOnline = false;

@@ -1,4 +1,5 @@
-// Users' commands about a single file, whose effect must follow it through renames and end with it: `mt stop_share` and `mt free`.
+// Users' commands about a single file, whose effect must follow it through renames and end with it: `mt stop_share` and
+// `mt free`.
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { withFreedFile } from '../../../daemon/folder/core/selection.ts';
 import type { Computer } from './computer.ts';

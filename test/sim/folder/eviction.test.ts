@@ -1,4 +1,5 @@
-// Scripted cases for the safeguards of an eviction: each lets something happen at one step between the proof and the deletion.
+// Scripted cases for the safeguards of an eviction: each lets something happen at one step between the proof and the
+// deletion.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ok } from '../../cluster/state/world.ts';
@@ -37,7 +38,9 @@ function onConfirmation({ ledger }: Sim, act: () => void): void {
   };
 }
 
-/** Ann's evicted `f` is in her archive, because she was frozen after the log had accepted its eviction. Bob is paused. */
+/**
+ * Ann's evicted `f` is in her archive, because she was frozen after the log had accepted its eviction. Bob is paused.
+ */
 async function withEvictedFile({ sim, ann, bob }: Script): Promise<void> {
   at(sim, /ann commits .* evicts 1/, () => {
     sim.nowMs += 3_600_000;

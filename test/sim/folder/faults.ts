@@ -12,7 +12,7 @@ import type { Computer } from './computer.ts';
 import { editStopped, freeFile, stopShare } from './entry-marks.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
-import { logIn, removePath, retire, OPERATOR_FAULTS } from './people.ts';
+import { logIn, OPERATOR_FAULTS, removePath, retire } from './people.ts';
 import { takeSnapshot } from './rewinds.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
@@ -33,7 +33,10 @@ export function destroy(sim: Sim, computer: Computer, files: readonly [string, N
   }
 }
 
-/** The user replaces the whole folder. Where the result must be known exactly, only while nothing is on this computer alone. */
+/**
+ * The user replaces the whole folder. Where the result must be known exactly, only while nothing is on this computer
+ * alone.
+ */
 function replaceRoot(sim: Sim, computer: Computer, root: Node): boolean {
   if (computer.unplugged || computer.record.mode === 'send' || (sim.scenario.isAlone && !sim.passive.has(computer)))
     return false;
@@ -78,7 +81,10 @@ function onNamedAgain(sim: Sim, computer: Computer): void {
   for (const [, node] of filesOn(computer)) sim.deletions.onFileChanged(computer, node);
 }
 
-/** Whether the group has another file at this path, and this computer has kept a copy of the text that is listed or archived. */
+/**
+ * Whether the group has another file at this path, and this computer has kept a copy of the text that is listed or
+ * archived.
+ */
 function isOnlyCopyListed({ trackers }: Sim, computer: Computer, path: string, text: string): boolean {
   const hashAt = (diskPath: string) => trackers.entryAt(diskPath.normalize())?.hash;
   const isListedCopy = ([other, node]: [string, Node]) => node.text === text && hashAt(other) === hashOf(text);
@@ -260,8 +266,8 @@ export const FAULTS = {
     return retire(sim, computer);
   },
   logIn,
-...OPERATOR_FAULTS,
-removeInGroup: (sim) => {
+  ...OPERATOR_FAULTS,
+  removeInGroup: (sim) => {
     const { path } = sim.prng.pick(sim.trackers.tree()) ?? {};
     return path !== undefined && !sim.scenario.isAlone && removePath(sim, path) && path;
   },

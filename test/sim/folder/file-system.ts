@@ -1,5 +1,5 @@
-// A file system in memory, with the durability of a journalling one: after a power cut a random prefix of the unflushed name changes
-// remains, and unflushed content is gone. It may ignore case, and it reuses inode numbers as ext4 does.
+// A file system in memory, with the durability of a journalling one: after a power cut a random prefix of the unflushed
+// name changes remains, and unflushed content is gone. It may ignore case, and it reuses inode numbers as ext4 does.
 import type { Prng } from '../cluster/prng.ts';
 
 export interface Node {
@@ -41,7 +41,10 @@ export class FileSystem {
   hasHiddenQuota = false;
   /** The name under which it stores an entry. */
   stored = (name: string): string => name;
-  /** A rename between two spellings of one name succeeds and changes nothing, as POSIX demands for two names of one file. */
+  /**
+   * A rename between two spellings of one name succeeds and changes nothing, as POSIX demands for two names of one
+   * file.
+   */
   skipsRespelling = false;
   /** Told of every change, with the directory in which it happened. */
   onEvent: (directory: Node, name: string) => void = () => {};

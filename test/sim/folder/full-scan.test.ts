@@ -32,7 +32,10 @@ function play(name: string, content: Record<string, string>, body: (script: Scri
   test(name, scripted({ 'a/file': 'a', 'z/file': 'z', ...content }, stopped, WEIGHT));
 }
 
-/** Runs Bob's scan to its end, slowly enough for every debounce to pass. @param onStep called while the scan is unfinished. */
+/**
+ * Runs Bob's scan to its end, slowly enough for every debounce to pass.
+ * @param onStep called while the scan is unfinished.
+ */
 async function scan({ sim, bob }: Script, onStep: () => unknown = () => {}): Promise<void> {
   bob.computer.start();
   const { view } = bob.computer.engine!;

@@ -1,4 +1,5 @@
-// Users who keep a file private with a .gitignore, whole or flawed, and the oracle that only their own action publishes that file.
+// Users who keep a file private with a .gitignore, whole or flawed, and the oracle that only their own action publishes
+// that file.
 import { isDeepStrictEqual } from 'node:util';
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
@@ -59,7 +60,10 @@ export class Gitignores {
     return `${path} ${text}${line === LINES[0] ? '' : ', flawed'}`;
   }
 
-  /** A user who moves or copies a covered file, changes the .gitignore beside it, or ends the last rule that covers it, may publish that file. */
+  /**
+   * A user who moves or copies a covered file, changes the .gitignore beside it, or ends the last rule that covers it,
+   * may publish that file.
+   */
   duringUserAction<T>(work: () => T): T {
     const placesOf = ({ computer: { fs }, text }: Secret) =>
       [fs.root, ...fs.entries().map(([, node]) => node)].flatMap(({ birthMs, children }) =>

@@ -1,4 +1,5 @@
-// Scripted cases of the real engine in the simulated world: which deletions the guard counts, and what `--undo` gives up.
+// Scripted cases of the real engine in the simulated world: which deletions the guard counts, and what `--undo` gives
+// up.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Desk, type Script, scripted } from './script.ts';

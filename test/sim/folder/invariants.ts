@@ -13,7 +13,10 @@ const EXPECTED: readonly string[] = ['case_twin', 'unicode_twin', 'ignored_in_th
 
 const WATCH_PROBLEMS: readonly string[] = ['name_taken', 'replaced', 'removed', 'directory_in_group'];
 
-/** A folder as lines that can be compared. A directory that only ignored files keep alive is left out unless the group has it. */
+/**
+ * A folder as lines that can be compared. A directory that only ignored files keep alive is left out unless the group
+ * has it.
+ */
 export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | null): string[] {
   const entries = computer.unplugged ? computer.fs.entries(computer.unplugged) : computer.fs.entries();
   const all = entries
@@ -34,7 +37,10 @@ export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | 
     .sort();
 }
 
-/** @param expected of a user who worked alone: the folder as that user left it. @returns false if a problem waits for a person. */
+/**
+ * @param expected of a user who worked alone: the folder as that user left it.
+ * @returns false if a problem waits for a person.
+ */
 export function checkAtRest(sim: Sim, expected: readonly string[] | null): boolean {
   const visible = new Set(sim.computers.flatMap((computer) => visibleEntries(computer).map(([, { text }]) => text)));
   // The uploader keeps a bundle whose name no folder's disk can tell from another one.
@@ -141,7 +147,10 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   return problems.length;
 }
 
-/** The contents that a folder shows. A purged one in a conflict copy that stays on its computer must not reach the group (invariant 10). */
+/**
+ * The contents that a folder shows. A purged one in a conflict copy that stays on its computer must not reach the group
+ * (invariant 10).
+ */
 function shareableOn({ ledger }: Sim, computer: Computer): string[] {
   const isUnshared = (path: string) => computer.engine!.view.rows.get(path.normalize()).problem?.cause === 'unshared';
   return visibleEntries(computer).flatMap(([path, { text }]) =>

@@ -1,4 +1,5 @@
-// The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member or a bundle.
+// The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member or a
+// bundle.
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
 import { listLastCopies } from '../../../cluster/state/queries/computer-queries.ts';
 import { history } from '../../../cluster/state/queries/version-queries.ts';
@@ -7,9 +8,9 @@ import type { Change } from '../../../codec/tracker/tree-rpc.ts';
 import type { Computer } from './computer.ts';
 import { groupPicture } from './invariants.ts';
 import { filesOn, hashesOnDisks, hashOf } from './ledger.ts';
+import { Operator, type Removal } from './operator.ts';
 import { type Sim, Violation } from './sim.ts';
 import { visibleEntries } from './users.ts';
-import { Operator, type Removal } from './operator.ts';
 
 const PAGE = { group_id: 'g', after: null, limit: 1_000 };
 
@@ -31,7 +32,7 @@ export class LastCopies {
 
   constructor(sim: Sim) {
     this.#sim = sim;
-this.operator = new Operator(sim);
+    this.operator = new Operator(sim);
   }
 
   onSnapshot(name: string): void {
@@ -44,7 +45,10 @@ this.operator = new Operator(sim);
     for (const hash of hashes) this.#askedInSnapshot[inSnapshots.has(hash) ? 'add' : 'delete'](`${name} ${hash}`);
   }
 
-  /** Whether the asker may delete its copy on this confirmation. @param confirmer undefined: the owner, who has only single shares. */
+  /**
+   * Whether the asker may delete its copy on this confirmation.
+   * @param confirmer undefined: the owner, who has only single shares.
+   */
   isProof(asker: Computer, confirmer: Computer | undefined, hash: string): boolean {
     const { mode, isActive } = confirmer?.engine?.record ?? {};
     if (!confirmer || !isActive || mode === 'send') return false;
@@ -62,7 +66,10 @@ this.operator = new Operator(sim);
     if (lost) throw new Violation(`invariant 9: no disk has ${lost.slice(0, 8)}, which a snapshot has`);
   }
 
-  /** A last copy leaves with a member only if the answer names it, and the history then has it as lost. @returns the named paths. */
+  /**
+   * A last copy leaves with a member only if the answer names it, and the history then has it as lost.
+   * @returns the named paths.
+   */
   removeMember(computer: Computer, removal: Removal = 'remove_member'): string[] {
     const { trackers, ledger } = this.#sim;
     const { world } = trackers;
@@ -115,7 +122,10 @@ this.operator = new Operator(sim);
     this.#unpacked = this.#unpacked.filter((file) => !isPublished(file));
   }
 
-  /** Whether the step brings a file, or its directory, that the unpacking computer has unchanged and could not publish yet. */
+  /**
+   * Whether the step brings a file, or its directory, that the unpacking computer has unchanged and could not publish
+   * yet.
+   */
   completesUnpacking(step: LoggedStep): boolean {
     return this.#unpacked.some(({ computer, path, text }) => {
       if (step.op === 'mkdir')

@@ -1,5 +1,5 @@
-// What the users did to each text, and the oracles that are checked at the moment of a step. Every text is written once, so it identifies
-// a content.
+// What the users did to each text, and the oracles that are checked at the moment of a step. Every text is written
+// once, so it identifies a content.
 
 import { hasCause } from '../../../codec/causes/causes.ts';
 import type { Reason } from '../../../codec/errors.ts';
@@ -39,7 +39,10 @@ export function namedAsLost({ engine }: Computer): string[] {
     .map(({ file }) => file!);
 }
 
-/** The content of files such as `.DS_Store`, which are deleted with their directory. It begins as an AppleDouble file does. */
+/**
+ * The content of files such as `.DS_Store`, which are deleted with their directory. It begins as an AppleDouble file
+ * does.
+ */
 export const LITTER_TEXT = '\0\x05\x16\x07litter';
 
 export class Ledger {
@@ -55,7 +58,10 @@ export class Ledger {
   readonly confirmed = new Set<string>();
   /** `<computer> <hash>`: a backup of its folder has brought that text back. */
   readonly restored = new Set<string>();
-  /** `<hash> <entry id>`: a user destroyed a copy of that entry. With `/<path>` for the id: of one whose commit was under way. Alone: of any entry. */
+  /**
+   * `<hash> <entry id>`: a user destroyed a copy of that entry. With `/<path>` for the id: of one whose commit was
+   * under way. Alone: of any entry.
+   */
   readonly #excused = new Set<string>();
   /** The copies that users have renamed, as in `#excused`. */
   readonly #moved = new Set<string>();
@@ -91,7 +97,10 @@ export class Ledger {
     this.#destroyedAtMs.set(hash, this.#sim.nowMs);
   }
 
-  /** A user renames a file. While that is ignored or held, the group keeps its entry at the old path, and the user may destroy its copy. */
+  /**
+   * A user renames a file. While that is ignored or held, the group keeps its entry at the old path, and the user may
+   * destroy its copy.
+   */
   onCopyMoved(text: string, path: string): void {
     const entry = this.#sim.trackers.entryAt(path.normalize());
     this.#moved.add(`${hashOf(text)} ${entry?.hash === hashOf(text) ? entry.id : `/${path.normalize()}`}`);
@@ -107,7 +116,9 @@ export class Ledger {
     return this.#purged.has(hash);
   }
 
-  /** A backup may list a content whose last copy a user has destroyed since, or a daemon when the group did not need it. */
+  /**
+   * A backup may list a content whose last copy a user has destroyed since, or a daemon when the group did not need it.
+   */
   onRestore(): void {
     const present = hashesOnDisks(this.#sim);
     for (const hash of [...this.#destroyedAtMs.keys(), ...this.#retired]) {
@@ -145,7 +156,10 @@ export class Ledger {
     );
   }
 
-  /** Invariant 9: one of the reasons in docs/folder-rules.md must hold. @param whole what was unlinked: the file, or its bundle. */
+  /**
+   * Invariant 9: one of the reasons in docs/folder-rules.md must hold.
+   * @param whole what was unlinked: the file, or its bundle.
+   */
   onDaemonDestroyed(computer: Computer, node: Node, whole: Node): void {
     const problem = this.#whyNot(computer, node, whole);
     if (problem) this.#sim.fail(`invariant 9: ${computer.name} destroyed ${node.text}, ${problem}`);

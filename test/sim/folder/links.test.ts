@@ -34,7 +34,10 @@ function play(name: string, body: (script: Script) => Promise<void>): void {
   });
 }
 
-/** The oracle, before every step: no working link shows a content that was written outside `out`, or after the links were made. */
+/**
+ * The oracle, before every step: no working link shows a content that was written outside `out`, or after the links
+ * were made.
+ */
 function watchLinks(sim: Sim, ids: readonly string[]): void {
   const own = new Set(['ann out/a', 'ann out/sub/b'].map(hashOf));
   sim.onStep.add(() => {
@@ -412,7 +415,10 @@ for (const [absence, [away, back]] of Object.entries(ABSENCES))
         assert.ok(Object.values(ann.content()).includes('secret'));
       });
 
-/** Bob is offline, and writes a file that no event reports. Ann replaces `out`. @returns the id of a live link to the new one. */
+/**
+ * Bob is offline, and writes a file that no event reports. Ann replaces `out`.
+ * @returns the id of a live link to the new one.
+ */
 async function replaceBesideUnscanned({ sim, ann, bob }: Script, path: string): Promise<string> {
   bob.computer.isOnline = false;
   bob.write({ [path]: 'secret' });

@@ -1,5 +1,6 @@
-// Links to directories, and the oracle that a link shows only its own: a computer publishes below a working link only what has been in the
-// directory that this computer had there when the link was made, and nothing that its user wrote while that was another entry of the group.
+// Links to directories, and the oracle that a link shows only its own: a computer publishes below a working link only
+// what has been in the directory that this computer had there when the link was made, and nothing that its user wrote
+// while that was another entry of the group.
 import { toHex } from '../../../cluster/state/base/bytes.ts';
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
 import { isBelow, parentOf } from '../../../codec/group-path.ts';
@@ -58,11 +59,16 @@ interface Watch {
 
 export class Links {
   #watches: Watch[] = [];
-  /** By the hash of a text that is not published: the directories above it when it was written, with their ids in the group. */
+  /**
+   * By the hash of a text that is not published: the directories above it when it was written, with their ids in the
+   * group.
+   */
   readonly #origins = new Map<string, Map<Node, number>>();
   /** Computers whose bases may still have the ids from before a restore. */
   readonly #unaware = new Set<Computer>();
-  /** The ids under which computers have created their own directories in the present log. Their bases learn them later. */
+  /**
+   * The ids under which computers have created their own directories in the present log. Their bases learn them later.
+   */
   #created = new WeakMap<Node, number>();
   readonly #sim: Sim;
 
@@ -103,7 +109,10 @@ export class Links {
     this.#origins.set(hashOf(text), ids);
   }
 
-  /** The same directory may be published again under another id, so the ids of two logs cannot be compared. The watches go on. */
+  /**
+   * The same directory may be published again under another id, so the ids of two logs cannot be compared. The watches
+   * go on.
+   */
   onRestore(): void {
     this.#origins.clear();
     this.#created = new WeakMap();
@@ -130,7 +139,10 @@ export class Links {
       for (const [path, { text }] of computer.fs.entries(directory)) own.add(`/${path.normalize()}`).add(hashOf(text));
   }
 
-  /** The daemon has put a directory at this path, or has removed one. Whatever is there later is no replacement by the user. */
+  /**
+   * The daemon has put a directory at this path, or has removed one. Whatever is there later is no replacement by the
+   * user.
+   */
   onDaemonChanged(computer: Computer, diskPath: string): void {
     const path = diskPath.normalize();
     const isAffected = (watch: Watch) => watch.computer === computer && `${watch.path}/`.startsWith(`${path}/`);

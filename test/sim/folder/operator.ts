@@ -57,7 +57,8 @@ export class Operator {
         .map(({ path }) => path);
     const named = this.#preview(name, removal);
     for (const path of stranded())
-      if (!named.includes(path)) sim.fail(`only ${name}'s retired computer has ${path}, and ${removal} did not name it`);
+      if (!named.includes(path))
+        sim.fail(`only ${name}'s retired computer has ${path}, and ${removal} did not name it`);
     this.#send(name, removal, named.length > 0);
     const locked = sim.trackers.tree().flatMap(({ path, locked_by }) => (locked_by ? path : []));
     for (const path of stranded())

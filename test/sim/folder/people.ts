@@ -4,15 +4,15 @@ import { pastPrefixOf } from '../../../cluster/state/base/past-contents.ts';
 import { mayUseGroup } from '../../../cluster/state/lookups.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
+import { asOperator } from '../../cluster/state/operator.ts';
 import { fingerprintOf, ok } from '../../cluster/state/world.ts';
 import { filesIn } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
+import { REMOVALS } from './operator.ts';
 import { type Sim, Violation } from './sim.ts';
 import { visibleEntries } from './users.ts';
-import { asOperator } from '../../cluster/state/operator.ts';
-import { REMOVALS } from './operator.ts';
 
 const G = { group_id: 'g' };
 
@@ -42,8 +42,8 @@ export function retire(sim: Sim, computer: Computer, isSuspension = false): bool
   const before = JSON.stringify(trackers.tree());
   const { world } = trackers;
   sim.lastCopies.operator.beforeRetirement(computer);
-if (isSuspension) ok(asOperator(world, 'operator_suspend', { user_id: name }));
-else if (!computer.isStore)
+  if (isSuspension) ok(asOperator(world, 'operator_suspend', { user_id: name }));
+  else if (!computer.isStore)
     ok(world.run('owner', 'retire_computer', { ...G, user_id: name, fingerprint: fingerprintOf(name) }));
   // As `mt store g off`, or `mt server start --store off`.
   else
@@ -70,7 +70,7 @@ else if (!computer.isStore)
 export function logIn(sim: Sim, computer: Computer): boolean {
   if (hasAccess(sim, computer)) return false;
   sim.lastCopies.operator.reinstate(computer);
-if (computer.isStore) sim.trackers.startStoring();
+  if (computer.isStore) sim.trackers.startStoring();
   else ok(sim.trackers.world.login(computer.name));
   sim.trackers.onChanged();
   computer.engine?.onGap();
@@ -120,14 +120,22 @@ export function removePath(sim: Sim, path: string): boolean {
 export class Purges {
   /** The versions that purges have deleted, as `<hash> <path>`. */
   versions = new Set<string>();
-  /** Texts, by hash, that a user has copied, renamed or otherwise put somewhere. Publishing them is that user's action. */
+  /**
+   * Texts, by hash, that a user has copied, renamed or otherwise put somewhere. Publishing them is that user's action.
+   */
   readonly handled = new Set<string>();
   /** The files, on any disk, that had a content when a purge ended the group's last use of it, with that text. */
   barred = new Map<Node, string>();
-  /** Marks of the contents that some purge has named, and those of them that the group had no use for at some time since. */
+  /**
+   * Marks of the contents that some purge has named, and those of them that the group had no use for at some time
+   * since.
+   */
   readonly #named = new Set<string>();
   readonly #unused = new Set<string>();
-  /** The contents that the last purge of them has answered as `kept`, because another path had them. Only a purge of that path ends them. */
+  /**
+   * The contents that the last purge of them has answered as `kept`, because another path had them. Only a purge of
+   * that path ends them.
+   */
   readonly #kept = new Set<string>();
   readonly #sim: Sim;
 
@@ -215,7 +223,10 @@ export class Purges {
     if (wasPurged && !this.handled.has(hash)) this.#sim.fail(`purge: ${name} published ${path} again`);
   }
 
-  /** No archive or staging area has a purged content, unless a program has it open or another path, or an earlier version of a bundle, uses it. */
+  /**
+   * No archive or staging area has a purged content, unless a program has it open or another path, or an earlier
+   * version of a bundle, uses it.
+   */
   requireGone(computer: Computer): void {
     const used = new Set([...versionsOf(this.#sim).map(({ hash }) => hash), ...this.#kept]);
     const purged = new Set(

@@ -1,4 +1,5 @@
-// Shrunk scenarios, kept as text in pinned/. A seed would not do: it means other actions after each change of scenario.ts.
+// Shrunk scenarios, kept as text in pinned/. A seed would not do: it means other actions after each change of
+// scenario.ts.
 //
 //   the scenario's name
 //   {"third":"receive"}              the settings that differ from PLAIN

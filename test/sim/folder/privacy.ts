@@ -1,4 +1,5 @@
-// What users keep to themselves while directories are renamed, rules change and the trackers go back in time, with the oracles for it.
+// What users keep to themselves while directories are renamed, rules change and the trackers go back in time, with the
+// oracles for it.
 
 import { leafName } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
@@ -66,7 +67,10 @@ export class Privacy {
     this.#texts.clear();
   }
 
-  /** The users remove the rules that their folders have kept over a restore, and type `--gitignore off`. @returns whether there are any. */
+  /**
+   * The users remove the rules that their folders have kept over a restore, and type `--gitignore off`.
+   * @returns whether there are any.
+   */
   removeKeptRules(): boolean {
     let hasAny = false;
     for (const { engine } of this.#sim.computers) {

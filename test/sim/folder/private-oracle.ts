@@ -1,4 +1,5 @@
-// The oracle of invariant 10 for one file. It knows what people have done and what is on the disk, and reads nothing of the engine.
+// The oracle of invariant 10 for one file. It knows what people have done and what is on the disk, and reads nothing of
+// the engine.
 import ignore from 'ignore';
 import { parentOf } from '../../../codec/group-path.ts';
 
@@ -23,7 +24,10 @@ export class PrivateOracle {
     return reason && `the ${reason.source} rule ${reason.pattern} has covered it, and nobody has lifted that`;
   }
 
-  /** The daemon has had time to see the file under these rules. @param isNegated a `!` rule of the group names the file. */
+  /**
+   * The daemon has had time to see the file under these rules.
+   * @param isNegated a `!` rule of the group names the file.
+   */
   onSeen(path: string, rules: readonly Rule[], isNegated: boolean): void {
     for (const rule of rules) {
       const matcher = ignore().add(rule.pattern);
@@ -34,7 +38,10 @@ export class PrivateOracle {
     }
   }
 
-  /** Its user has removed a local rule, or a line outside a git working tree; or an admin has removed a rule of the group. */
+  /**
+   * Its user has removed a local rule, or a line outside a git working tree; or an admin has removed a rule of the
+   * group.
+   */
   onLifted(source: Rule['source'], pattern?: string): void {
     this.#end((reason) => reason.source === source && (pattern ?? reason.pattern) === reason.pattern);
   }

@@ -1,4 +1,5 @@
-// Random stories in which .gitignore files, rules, renames and absences meet on one private file of Bob's. Ann is the admin.
+// Random stories in which .gitignore files, rules, renames and absences meet on one private file of Bob's. Ann is the
+// admin.
 //
 //   node test/sim/folder/private-stories.ts --seeds 1000 [--start N]   from a random seed, or from N
 import { randomInt } from 'node:crypto';

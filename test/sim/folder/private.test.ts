@@ -1,4 +1,5 @@
-// Scripted cases of the real engine in the simulated world: what was ignored stays ignored, and what is in use is left alone.
+// Scripted cases of the real engine in the simulated world: what was ignored stays ignored, and what is in use is left
+// alone.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';

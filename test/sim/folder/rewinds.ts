@@ -24,13 +24,18 @@ export function takeSnapshot(sim: Sim): string {
   return name;
 }
 
-/** Whether any disk has the content, in its folder or its archive. A file inside an archived bundle is a copy of that bundle only. */
+/**
+ * Whether any disk has the content, in its folder or its archive. A file inside an archived bundle is a copy of that
+ * bundle only.
+ */
 function isOnDisk(sim: Sim, hash: string): boolean {
   const isCopy = ([path, { text }]: [string, Node]) => hashOf(text) === hash && !/^\.mt-kept\/g\/[^/]+\//.test(path);
   return sim.computers.some((computer) => filesOn(computer).some(isCopy));
 }
 
-/** At rest, every computer collects its archive with no room at all, a year later. No content of a snapshot may vanish. */
+/**
+ * At rest, every computer collects its archive with no room at all, a year later. No content of a snapshot may vanish.
+ */
 export async function checkRetention(sim: Sim): Promise<void> {
   const { world, trees } = sim.trackers;
   const { snapshots } = world.state.groups.get('g')!.tree!;
@@ -112,7 +117,8 @@ export async function checkRewind(sim: Sim): Promise<void> {
   ];
   const isKept = (path: string) =>
     kept.some((other) => `${other}/`.startsWith(`${path}/`) || path.startsWith(`${other}/`));
-  // A moved file whose earlier name is taken by such an entry must still have its present name. That may block the next one.
+  // A moved file whose earlier name is taken by such an entry must still have its present name. That may block the next
+  // one.
   const blocked = new Set(recorded.filter(({ path, kind }) => kind !== 'directory' && skipped.includes(path)));
   for (;;) {
     const one = [...blocked].find(({ path }) => isKept(path));

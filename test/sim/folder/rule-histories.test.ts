@@ -1,5 +1,5 @@
-// A property of one private file under random rules and renames, against a model. Each reason for which the file is private lasts by
-// itself: no other rule, rename or confirmation ends it. SEEDS=N runs more seeds, and SEED=N runs one.
+// A property of one private file under random rules and renames, against a model. Each reason for which the file is
+// private lasts by itself: no other rule, rename or confirmation ends it. SEEDS=N runs more seeds, and SEED=N runs one.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
@@ -26,7 +26,10 @@ class History {
   rules: Rule[] = [];
   /** The rules that have matched the file since they were added. */
   holding = new Set<Rule>();
-  /** The patterns that have matched an earlier path while some rule covered it. Such a rule may keep the file private too. */
+  /**
+   * The patterns that have matched an earlier path while some rule covered it. Such a rule may keep the file private
+   * too.
+   */
   readonly former = new Set<string>();
   waits = false;
   readonly #script: Script;

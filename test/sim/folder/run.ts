@@ -180,7 +180,10 @@ class Run {
     this.#revived.clear();
   }
 
-  /** A deletion ends if it is unpublished when its file leaves with the last copy. The file and its directories then return with the member. */
+  /**
+   * A deletion ends if it is unpublished when its file leaves with the last copy. The file and its directories then
+   * return with the member.
+   */
   #expectReturned(): void {
     const { trackers, lastCopies } = this.#sim;
     const group = groupPicture(this.#sim);
@@ -192,7 +195,10 @@ class Run {
     lastCopies.left.clear();
   }
 
-  /** The owner who removes a last holder publishes an earlier version, as a second user would. The worker's text may then be a conflict copy. */
+  /**
+   * The owner who removes a last holder publishes an earlier version, as a second user would. The worker's text may
+   * then be a conflict copy.
+   */
   #expectConflicts(): void {
     const { trackers, lastCopies } = this.#sim;
     const group = groupPicture(this.#sim);

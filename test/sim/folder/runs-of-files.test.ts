@@ -1,4 +1,5 @@
-// One listing stands for the probes of sidecars beside a run of files, but never for those of a file that may be a database.
+// One listing stands for the probes of sidecars beside a run of files, but never for those of a file that may be a
+// database.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Desk, scripted } from './script.ts';

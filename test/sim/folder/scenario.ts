@@ -18,7 +18,9 @@ export interface Action {
 }
 
 export interface Scenario {
-  /** One user works at a time, and another takes over only when everything is in sync. The result is then known exactly. */
+  /**
+   * One user works at a time, and another takes over only when everything is in sync. The result is then known exactly.
+   */
   readonly isAlone: boolean;
   /** The mode of the third computer. Nobody works on one that only receives. */
   readonly third: Mode;
@@ -65,11 +67,16 @@ export const MOVES_FROM_SEED = 1_000_000;
 const MOVES = kinds('renameDirectory renameDirectory renameDirectory rotate rotate create mkdir browse network kill');
 const PLANTING = kinds('mkdir mkdir mkdir create create create create');
 
-/** From here on, a full scan reads one directory in each round, daemons restart often, and users work in a larger tree. */
+/**
+ * From here on, a full scan reads one directory in each round, daemons restart often, and users work in a larger tree.
+ */
 export const SCANS_FROM_SEED = 2_000_000;
 const SCANS = kinds('kill start start rescan rescan renameDirectory rotate rename edit edit create remove');
 
-/** A million seeds from here on go back to a backup of the trackers, beside every mode, while users keep files private and the owner purges. */
+/**
+ * A million seeds from here on go back to a backup of the trackers, beside every mode, while users keep files private
+ * and the owner purges.
+ */
 export const RESTORES_FROM_SEED = 7_000_000;
 const RESTORES = [
   kinds('edit edit edit kill start rest rest select'),
@@ -97,7 +104,10 @@ function restoreScenarioOf(seed: number): Scenario {
   };
 }
 
-/** A million seeds from here on free files beside snapshots and departures, and change directories that were uploaded as one item. */
+/**
+ * A million seeds from here on free files beside snapshots and departures, and change directories that were uploaded as
+ * one item.
+ */
 export const LAST_COPIES_FROM_SEED = 8_000_000;
 const LAST_COPIES = [
   kinds('snapshot select select select edit edit rest rest'),
@@ -116,7 +126,10 @@ function lastCopiesScenarioOf(seed: number): Scenario {
   return { ...scenario, theme, isAlone: false, hasRules: true, actions: [...planting, ...work] };
 }
 
-/** A million seeds from here on stop sharing and free single files, while users rename and delete them and their directories. */
+/**
+ * A million seeds from here on stop sharing and free single files, while users rename and delete them and their
+ * directories.
+ */
 const MARKS_FROM_SEED = 9_000_000;
 const MARKS = kinds(
   'stopShare stopShare freeFile renameDirectory renameDirectory rename remove create kill start rest',
@@ -133,7 +146,10 @@ function markScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `marks ${scenario.theme}`, isAlone: false, actions };
 }
 
-/** A million seeds from here on keep files private with a .gitignore, whole or flawed, while others rename, edit and delete that. */
+/**
+ * A million seeds from here on keep files private with a .gitignore, whole or flawed, while others rename, edit and
+ * delete that.
+ */
 export const GITIGNORES_FROM_SEED = 10_000_000;
 const GITIGNORES = kinds('cover cover cover renameDirectory renameDirectory rename edit remove kill start rest rest');
 
@@ -148,7 +164,10 @@ function gitignoreScenarioOf(seed: number): Scenario {
   return { ...scenario, theme: `gitignores ${scenario.theme}`, isAlone: false, actions: [...planting, ...work] };
 }
 
-/** A million seeds from here on are those of the other ranges, in which users also end their folders and name them again. */
+/**
+ * A million seeds from here on are those of the other ranges, in which users also end their folders and name them
+ * again.
+ */
 export const ENDINGS_FROM_SEED = 11_000_000;
 
 function endingScenarioOf(seed: number): Scenario {

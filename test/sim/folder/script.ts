@@ -1,5 +1,5 @@
-// Runs the simulated world by a script instead of a seed, for cases that need days, limits or a fault at one exact step. The oracles
-// of each step still apply.
+// Runs the simulated world by a script instead of a seed, for cases that need days, limits or a fault at one exact
+// step. The oracles of each step still apply.
 import { parentOf } from '../../../codec/group-path.ts';
 import type { FolderRecord } from '../../../daemon/folder/rules/settings.ts';
 import type { Computer } from './computer.ts';
@@ -68,7 +68,10 @@ export interface Script {
   daysPass(days: number): Promise<void>;
 }
 
-/** Ann and Bob have this content in sync when `body` starts. The third computer stays off, unless it is the server's store. */
+/**
+ * Ann and Bob have this content in sync when `body` starts. The third computer stays off, unless it is the server's
+ * store.
+ */
 export function scripted(
   content: Record<string, string>,
   body: (script: Script) => Promise<void>,

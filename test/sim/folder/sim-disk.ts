@@ -18,21 +18,29 @@ export interface Process {
   step(what: string | null): void;
   /** Lets the scheduler run others. */
   gate(): Promise<void>;
-  /** The daemon has removed the last name of a user's or an archived file. @param whole what it has unlinked: that file, or a directory. */
+  /**
+   * The daemon has removed the last name of a user's or an archived file.
+   * @param whole what it has unlinked: that file, or a directory.
+   */
   onDestroyed(node: Node, whole: Node): void;
   /** The daemon has made or removed the directory at this path, or has moved one from or to there. */
   onDirectoryChanged(path: string): void;
 }
 
 export const BLOCK_BYTES = 4096;
-/** Beyond this many paths a checkpoint flushes everything. Fewer than on a real disk, so that small scenarios get there. */
+/**
+ * Beyond this many paths a checkpoint flushes everything. Fewer than on a real disk, so that small scenarios get there.
+ */
 const FLUSHES_MAX = 6;
 const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
 const isPrivate = (path: string) => path.startsWith('.mt-kept');
 export const ns = (ms: number) => `${Math.floor(ms)}000001`;
 
 export class SimDisk implements Disk {
-  /** The paths under which directories are watched. A watch follows its directory and keeps its old path, as inotify's does. */
+  /**
+   * The paths under which directories are watched. A watch follows its directory and keeps its old path, as inotify's
+   * does.
+   */
   readonly watched = new Map<string, Node>();
   readonly root = '/folder';
   events: Disk['events'] = 'exact';
@@ -261,7 +269,10 @@ export class SimDisk implements Disk {
     if (isWhole) listener.onWhole();
   }
 
-  /** The real disk notices another root at every call. Here only the marker's write does, so that the engine relies on no more. */
+  /**
+   * The real disk notices another root at every call. Here only the marker's write does, so that the engine relies on
+   * no more.
+   */
   async overwrite(path: string, bytes: Uint8Array) {
     if (this.#opened && this.#opened !== this.#fs.root) throw new RootChanged('another directory has taken its place');
     this.#process.step(`marker ${Buffer.from(bytes).toString().trim().slice(-3)}`);

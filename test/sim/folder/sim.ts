@@ -1,4 +1,5 @@
-// The simulated world and its scheduler. Every await of an engine is a point at which another computer, a user or a fault may act.
+// The simulated world and its scheduler. Every await of an engine is a point at which another computer, a user or a
+// fault may act.
 import { setImmediate as drain } from 'node:timers/promises';
 import { START_MS } from '../../cluster/state/world.ts';
 import { Prng } from '../cluster/prng.ts';
@@ -41,8 +42,8 @@ export class Sim {
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /**
-   * The revision that added the group's rule again, for a computer that had not yet seen its removal. That removal may be the last that it
-   * learns before a restore.
+   * The revision that added the group's rule again, for a computer that had not yet seen its removal. That removal may
+   * be the last that it learns before a restore.
    */
   readonly ruleRenewedAt = new Map<Computer, number>();
   /** Computers whose users have changed nothing since everything was last in sync. */
@@ -132,7 +133,10 @@ export class Sim {
     }
   }
 
-  /** Runs until nothing happens any more. @param isAttended users answer the guard, confirm purged files, and name a missing folder again. */
+  /**
+   * Runs until nothing happens any more.
+   * @param isAttended users answer the guard, confirm purged files, and name a missing folder again.
+   */
   async rest(isAttended = false): Promise<void> {
     for (let round = 0, quiet = 0; quiet < QUIET_MS.length; round++) {
       if (round === SETTLE_ROUNDS_MAX) throw new Violation('invariant 5: the folders do not come to rest');
@@ -163,7 +167,10 @@ export class Sim {
     }
   }
 
-  /** A user who works alone confirms held changes, so that the result stays known. @returns whether the user did anything. */
+  /**
+   * A user who works alone confirms held changes, so that the result stays known.
+   * @returns whether the user did anything.
+   */
   #attend(computer: Computer): boolean {
     if (computer.isMissing) return !computer.unplugged && computer.configure({}, true);
     const { view } = computer.engine ?? {};

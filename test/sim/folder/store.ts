@@ -1,4 +1,5 @@
-// The server's store in the simulator: scenarios in which it comes late or loses a disk, and the oracles on what it has and reports.
+// The server's store in the simulator: scenarios in which it comes late or loses a disk, and the oracles on what it has
+// and reports.
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
 import { listMembers } from '../../../cluster/state/queries/queries.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';

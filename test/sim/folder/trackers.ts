@@ -16,7 +16,7 @@ import {
   checkPast,
   listDevices,
 } from '../../../cluster/state/queries/tree-queries.ts';
-import { versionsWithContent, forgetVersion } from '../../../cluster/state/tree/versions.ts';
+import { forgetVersion, versionsWithContent } from '../../../cluster/state/tree/versions.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../../codec/tracker/tree-rpc.ts';
 import { isMassChange } from '../../../daemon/folder/core/guard.ts';

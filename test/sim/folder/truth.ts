@@ -1,5 +1,5 @@
-// Checks a world that has come to rest with its pauses, holds, rules and missing disks: what each computer says of itself and of the others
-// must be true.
+// Checks a world that has come to rest with its pauses, holds, rules and missing disks: what each computer says of
+// itself and of the others must be true.
 import { MESSAGES } from '../../../daemon/folder/core/messages.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
 import { stateOfDevice, waitForFolders } from '../../../daemon/folder/service/wait.ts';

@@ -1,4 +1,5 @@
-// One story, played once for each disk call and each kind of place that it names. That call always fails on Bob's disk, with an unknown error.
+// One story, played once for each disk call and each kind of place that it names. That call always fails on Bob's disk,
+// with an unknown error.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';

@@ -19,7 +19,10 @@ const ERRORS = [
 /** `folder`: the root, the marker or a directory in `.mt-kept`, without which nothing can be proven or kept. */
 export type Place = 'entry' | 'archived' | 'staged' | 'folder';
 
-/** Whether this call fails. @param path the first that the call names, or for `rename` and its like the one in the folder. */
+/**
+ * Whether this call fails.
+ * @param path the first that the call names, or for `rename` and its like the one in the folder.
+ */
 export type Fails = (call: keyof Disk, place: Place, path: string) => boolean;
 
 function placeOf(path: string): Place {

@@ -18,7 +18,10 @@ export function visibleEntries({ fs }: Computer): [string, Node][] {
   return fs.entries().filter(([path]) => !path.startsWith('.mt-kept'));
 }
 
-/** A crash may leave a second name of a visible file in the archive's directory. It has no row, and the next start removes it. */
+/**
+ * A crash may leave a second name of a visible file in the archive's directory. It has no row, and the next start
+ * removes it.
+ */
 function isArchived({ database }: Computer, path: string): boolean {
   return (
     path.startsWith('.mt-kept/') &&
@@ -123,7 +126,10 @@ export class User {
     this.entangle(node);
   }
 
-  /** The user has done something to these files that a deletion elsewhere does not cancel. It publishes those that no rule ignores. */
+  /**
+   * The user has done something to these files that a deletion elsewhere does not cancel. It publishes those that no
+   * rule ignores.
+   */
   entangle(node: Node): void {
     const unruled = visibleEntries(this.computer).filter(([path]) => !path.split('/').includes(RULED_NAME));
     for (const file of [node, ...this.computer.fs.entries(node).map(([, inner]) => inner)]) {

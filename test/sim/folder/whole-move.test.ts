@@ -1,4 +1,5 @@
-// Scripted cases of the real engine: a directory's rename as one step, what it costs, and what may happen between its parts.
+// Scripted cases of the real engine: a directory's rename as one step, what it costs, and what may happen between its
+// parts.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';

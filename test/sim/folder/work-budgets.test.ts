@@ -1,4 +1,5 @@
-// Holds the work of everyday changes to the budgets in work-budgets.json. UPDATE=1 rewrites that file; then read its diff.
+// Holds the work of everyday changes to the budgets in work-budgets.json. UPDATE=1 rewrites that file; then read its
+// diff.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
-// Counts the work of the simulated computers and their tracker. The schedule is fixed, so the counts depend only on the code.
+// Counts the work of the simulated computers and their tracker. The schedule is fixed, so the counts depend only on the
+// code.
 import { mock } from 'node:test';
 import Database, { type RunResult, type Statement } from 'better-sqlite3';
 import type { Sim } from './sim.ts';

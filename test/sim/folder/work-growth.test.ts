@@ -1,4 +1,5 @@
-// Work is proportional to change: an everyday step or a page's question reads as much in a large, old folder as in a small, new one.
+// Work is proportional to change: an everyday step or a page's question reads as much in a large, old folder as in a
+// small, new one.
 import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,7 +1,8 @@
-// A keeper of the simulation: the real plan on a listing that is a moment old, a disk that is a number, and transfers that take a while.
+// A keeper of the simulation: the real plan on a listing that is a moment old, a disk that is a number, and transfers
+// that take a while.
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
-import { type Content, type KeepOptions, planKeep } from '../../../daemon/folder/core/keeper-plan.ts';
 import { diskUsageOf, peakDiskUsageOf } from '../../../daemon/folder/core/disk-usage.ts';
+import { type Content, type KeepOptions, planKeep } from '../../../daemon/folder/core/keeper-plan.ts';
 import type { World } from '../../cluster/state/world.ts';
 
 export const GROUP = 'lab';

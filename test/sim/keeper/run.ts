@@ -1,5 +1,5 @@
-// One simulated day of a group: people share, replace and remove files; keepers join, fill up and die; then everybody but the keepers
-// sleeps. The trackers' state and the keepers' plan are the real ones. Everything depends on the seed.
+// One simulated day of a group: people share, replace and remove files; keepers join, fill up and die; then everybody
+// but the keepers sleeps. The trackers' state and the keepers' plan are the real ones. Everything depends on the seed.
 
 import * as assert from 'uvu/assert';
 import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';

@@ -1,4 +1,7 @@
-/** The swarms that are measured, by name, each with the most that the transfer policy may take (time ÷ fluid bound), or null: reported only. */
+/**
+ * The swarms that are measured, by name, each with the most that the transfer policy may take (time ÷ fluid bound), or
+ * null: reported only.
+ */
 import { seededRandom } from './clock.ts';
 import type { NodeSpec } from './sim-node.ts';
 import type { SwarmSpec } from './swarm.ts';
@@ -159,7 +162,8 @@ export const swarmCases: readonly SwarmCase[] = [
     make: () => gigabit(3, (index) => (index === 0 ? { downloadBytesPerS: 10 * MiB } : {})),
   },
   { name: 'gigabit-dies', ratioMax: 1.06, make: () => gigabit(4, (index) => (index === 0 ? { dieAtMs: 700 } : {})) },
-  // Downloaders that report a saturated event loop. The links are still the limit here, so these cases show what long runs cost at worst.
+  // Downloaders that report a saturated event loop. The links are still the limit here, so these cases show what long
+  // runs cost at worst.
   { name: 'cpu-base', ratioMax: 1.1, make: () => cpuBound(swarm(8)) },
   { name: 'cpu-far-50', ratioMax: 1.1, make: () => cpuBound(lines(4, 10_000_000, { latencyMs: 25 })) },
   { name: 'cpu-far-200', ratioMax: 1.15, make: () => cpuBound(lines(4, 10_000_000, { latencyMs: 100 })) },
@@ -217,7 +221,10 @@ function thinWithHoarder(): SwarmSpec {
   });
 }
 
-/** Nobody has everything, together they do: each piece is on two of the eight, and a seeder with nothing to say leaves at once. */
+/**
+ * Nobody has everything, together they do: each piece is on two of the eight, and a seeder with nothing to say leaves
+ * at once.
+ */
 function partial(seed: number): SwarmSpec {
   return swarm(
     8,

@@ -1,4 +1,7 @@
-/** Virtual time: a queue of things to do, ordered by time and then by order of scheduling, so that a run depends on its seed only. */
+/**
+ * Virtual time: a queue of things to do, ordered by time and then by order of scheduling, so that a run depends on its
+ * seed only.
+ */
 export class Clock {
   nowMs = 0;
   /** Invariant: a binary heap, the earliest first. */

@@ -1,7 +1,7 @@
 /**
- * What most clients do, for comparison only: whoever lacks a piece asks a neighbour that has it, rarest first, a few requests
- * ahead to each neighbour; uploaders serve all that ask, a few at once. No offers, no fresh pieces, a plain endgame.
- * It speaks with the same events, actions and messages: a request is an `accept` that nobody offered.
+ * What most clients do, for comparison only: whoever lacks a piece asks a neighbour that has it, rarest first, a few
+ * requests ahead to each neighbour; uploaders serve all that ask, a few at once. No offers, no fresh pieces, a plain
+ * endgame. It speaks with the same events, actions and messages: a request is an `accept` that nobody offered.
  */
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
 import { blockCount, type Geometry, makeGeometry, pieceIndex } from '../../../daemon/pieces/geometry.ts';

@@ -1,10 +1,10 @@
 /**
- * One simulated daemon: the shell around a policy. It has an uplink and a downlink of limited speed, a socket of limited
- * size to each neighbour, a disk that verifies, and possibly a bad character.
+ * One simulated daemon: the shell around a policy. It has an uplink and a downlink of limited speed, a socket of
+ * limited size to each neighbour, a disk that verifies, and possibly a bad character.
  *
- * Model: the uplink sends one chunk after the other, taking turns between the jobs whose sockets have room. A chunk arrives a
- * latency later and passes the receiver's downlink. Control messages cost no bandwidth and keep their order on a link; behind a
- * router with a queue they wait for the content in it.
+ * Model: the uplink sends one chunk after the other, taking turns between the jobs whose sockets have room. A chunk
+ * arrives a latency later and passes the receiver's downlink. Control messages cost no bandwidth and keep their order
+ * on a link; behind a router with a queue they wait for the content in it.
  */
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
 import { RateMeter } from '../../../daemon/network/flow/rate-meter.ts';
@@ -29,8 +29,9 @@ const HOARDER_REPEAT_MS = 2000;
 const RATE_REPORT_MS = 500;
 
 /**
- * honest: obeys the policy. free-rider: takes, tells what it has, never offers. corrupt: sends rubbish. stalling: offers and never sends.
- * boaster: claims to have everything and offers nothing. hoarder: claims to be getting everything, always.
+ * honest: obeys the policy. free-rider: takes, tells what it has, never offers. corrupt: sends rubbish. stalling:
+ * offers and never sends. boaster: claims to have everything and offers nothing. hoarder: claims to be getting
+ * everything, always.
  */
 type Character = 'honest' | 'free-rider' | 'corrupt' | 'stalling' | 'boaster' | 'hoarder';
 

@@ -1,4 +1,6 @@
-/** What lies between a simulated daemon and its line: the jobs of one connection, and how much of them may be under way. */
+/**
+ * What lies between a simulated daemon and its line: the jobs of one connection, and how much of them may be under way.
+ */
 import { blockLength, type Geometry, type PieceIndex } from '../../../daemon/pieces/geometry.ts';
 import type { UploadJob } from '../../../daemon/pieces/types.ts';
 

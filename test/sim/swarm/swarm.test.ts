@@ -21,7 +21,8 @@ for (const { name, ratioMax } of swarmCases) {
       const replay = `node test/sim/swarm/main.ts --case ${name} --seed ${seed}`;
       assert.ok(isDone, `everybody completes: ${replay}`);
       assert.ok(ratio <= (ratioMax ?? Number.POSITIVE_INFINITY), `${ratio} × the bound: ${replay}`);
-      // Sixteen pieces for four: each that comes twice is 1.6 %, and lost packets make a source look dead (7 % in the median of seven seeds).
+      // Sixteen pieces for four: each that comes twice is 1.6 %, and lost packets make a source look dead (7 % in the
+      // median of seven seeds).
       assert.ok(useless < (name.startsWith('thin') ? 0.15 : 0.03), `${useless} of the bytes were useless: ${replay}`);
       const isAsItShouldBe = name === 'corrupt' ? bans.length > 0 : name === 'stalling' || bans.length === 0;
       assert.ok(isAsItShouldBe, `banned: ${bans.join('; ') || 'nobody'}: ${replay}`);

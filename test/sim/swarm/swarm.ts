@@ -1,6 +1,6 @@
 /**
- * A simulated swarm for one file: nodes, the connections between them, and the measurements. Everything happens on a virtual
- * clock and follows from the case and the seed.
+ * A simulated swarm for one file: nodes, the connections between them, and the measurements. Everything happens on a
+ * virtual clock and follows from the case and the seed.
  */
 
 import { Bitfield } from '../../../daemon/pieces/bitfield.ts';
@@ -17,7 +17,10 @@ export interface SwarmSpec {
   readonly latencyMs: number;
   /** How long a node's bytes may wait at its router; 0: not at all. */
   readonly queueMs: number;
-  /** Of a thousand chunks, how many are lost. They come again two round trips later, and all that follows on their connection waits for them. */
+  /**
+   * Of a thousand chunks, how many are lost. They come again two round trips later, and all that follows on their
+   * connection waits for them.
+   */
   readonly lostPerMille: number;
   /** See NodeHost. */
   readonly isSlowAtFirst?: boolean;
@@ -194,9 +197,9 @@ export class Swarm implements NodeHost {
 }
 
 /**
- * No schedule is faster: the seeders send the file at least once; each leecher takes its copy through its downlink from when
- * it joined; and the copies of those who joined at or after some time pass, after it, through the uplinks of those who have
- * joined by then. Those who die, lie or ride free count as takers at most.
+ * No schedule is faster: the seeders send the file at least once; each leecher takes its copy through its downlink from
+ * when it joined; and the copies of those who joined at or after some time pass, after it, through the uplinks of those
+ * who have joined by then. Those who die, lie or ride free count as takers at most.
  */
 function fluidBoundMs({ sizeBytes, nodes }: SwarmSpec, { pieceCount }: Geometry): number {
   const stays = ({ dieAtMs }: NodeSpec) => dieAtMs === null;

@@ -1,5 +1,6 @@
-// What a soak does to its trackers, one thing after another, drawn from a seed: kill -9 of one or two, planned stops, freezes, wiped
-// disks, flipped bits, full disks. At most one disk at a time is wiped or damaged, and only while the others are whole: the cluster promises no more.
+// What a soak does to its trackers, one thing after another, drawn from a seed: kill -9 of one or two, planned stops,
+// freezes, wiped disks, flipped bits, full disks. At most one disk at a time is wiped or damaged, and only while the
+// others are whole: the cluster promises no more.
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,

@@ -1,5 +1,6 @@
-// What the clients of a soak saw, and whether the cluster's final state agrees with it: acknowledged commands are there exactly once,
-// failed ones are not, and what each shared group looked like from outside is linearizable. Unknown outcomes may be either.
+// What the clients of a soak saw, and whether the cluster's final state agrees with it: acknowledged commands are there
+// exactly once, failed ones are not, and what each shared group looked like from outside is linearizable. Unknown
+// outcomes may be either.
 import { type GroupInput, type GroupOutput, groupsModel } from '../../sim/cluster/groups-model.ts';
 import { checkLinearizable, type Operation } from '../../sim/cluster/linearizability.ts';
 

@@ -2,9 +2,9 @@
 //
 //   npm run soak -- [--minutes 2] [--kills N] [--clients 6] [--seed N] [--plant]
 //
-// Ends after the minutes, or with --kills when so many trackers were killed. Then everything is healed, and the state that each
-// tracker shows is compared with what the clients saw. Exits 1 on any loss, and when the healed cluster does not come together.
-// With --plant a loss is made on purpose at the end: the soak must fail, and name it.
+// Ends after the minutes, or with --kills when so many trackers were killed. Then everything is healed, and the state
+// that each tracker shows is compared with what the clients saw. Exits 1 on any loss, and when the healed cluster does
+// not come together. With --plant a loss is made on purpose at the end: the soak must fail, and name it.
 import { parseArgs } from 'node:util';
 import { makeDaemonIdentity } from '../../../codec/auth/identity.ts';
 import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';

@@ -1,4 +1,5 @@
-// A short soak of real trackers, from whose logs one acknowledged command is taken out at the end: the checker must name it.
+// A short soak of real trackers, from whose logs one acknowledged command is taken out at the end: the checker must
+// name it.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { suite } from 'uvu';

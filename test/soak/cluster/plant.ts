@@ -1,5 +1,6 @@
-// A loss made on purpose, to see that the checker finds it. One command is taken out of a tracker's log as if it had never been: the
-// rows behind it move up, sums and hash chain are made anew, what was promised is forgotten. The tracker itself cannot notice.
+// A loss made on purpose, to see that the checker finds it. One command is taken out of a tracker's log as if it had
+// never been: the rows behind it move up, sums and hash chain are made anew, what was promised is forgotten. The
+// tracker itself cannot notice.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
@@ -8,7 +9,10 @@ import { contentOf, type EntryRow } from '../../../cluster/persistence/event-log
 import { RecordTable } from '../../../cluster/persistence/record-table.ts';
 import { DATABASE_FILE, WATERMARK_FILE } from '../../../cluster/persistence/tracker-database.ts';
 
-/** The tracker must not run. @throws when the command that made the group is not in the log, or a snapshot holds it already. */
+/**
+ * The tracker must not run.
+ * @throws when the command that made the group is not in the log, or a snapshot holds it already.
+ */
 export function forget(dataDir: string, groupId: string): void {
   const db = new Database(join(dataDir, DATABASE_FILE));
   try {

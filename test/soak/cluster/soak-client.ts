@@ -1,5 +1,5 @@
-// One user of a soak: sends commands to whichever tracker it reaches, repeats them under their request id until it has an answer or
-// gives up, and writes down what it saw. It never uses a request id or a unique name for anything else.
+// One user of a soak: sends commands to whichever tracker it reaches, repeats them under their request id until it has
+// an answer or gives up, and writes down what it saw. It never uses a request id or a unique name for anything else.
 
 import { makeDaemonIdentity, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
@@ -30,7 +30,9 @@ const CHANGED_NOTHING = new Set(['NO_QUORUM', 'DISK_FULL', 'OVERLOADED']);
 /** Errors that leave a command's fate open. */
 const OPEN = new Set(['OUTCOME_UNKNOWN', 'CLOSED', 'TIMEOUT', 'CANCELLED', 'INTERNAL', 'CLIENT_EXPIRED']);
 
-/** What became of a command: the answer of the rules ('ok' or an error code), that nothing happened, or nobody knows. */
+/**
+ * What became of a command: the answer of the rules ('ok' or an error code), that nothing happened, or nobody knows.
+ */
 type Fate = { readonly answer: string } | 'failed' | 'unknown';
 
 export class SoakClient {

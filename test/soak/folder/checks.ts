@@ -1,4 +1,5 @@
-// The checks at the end of the folder soak. Every write appends a unique mark to a file, so a lost write is a mark that no file has.
+// The checks at the end of the folder soak. Every write appends a unique mark to a file, so a lost write is a mark that
+// no file has.
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -11,7 +12,9 @@ export function markOf(id: string): string {
   return `<<soak ${id}>>`;
 }
 
-/** The marks of all visible files, and the hash of each file's content without its marks, each with a path that has it. */
+/**
+ * The marks of all visible files, and the hash of each file's content without its marks, each with a path that has it.
+ */
 export function marksBelow(root: string, found = new Map<string, string>()): Map<string, string> {
   for (const entry of readdirSync(root, { withFileTypes: true })) {
     const path = join(root, entry.name);

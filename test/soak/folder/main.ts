@@ -1,6 +1,6 @@
-// Three members of a team group edit, rename and delete in one folder, write to open files, and change selections and ignore rules, while
-// a keeper follows and a visitor uploads through a link. The daemons and the gateway are killed at random. Half-way, one member loses the
-// folder, and in the second half the tracker is restored from backups.
+// Three members of a team group edit, rename and delete in one folder, write to open files, and change selections and
+// ignore rules, while a keeper follows and a visitor uploads through a link. The daemons and the gateway are killed at
+// random. Half-way, one member loses the folder, and in the second half the tracker is restored from backups.
 //
 //   npm run soak:folders -- [--minutes 1] [--restores 2] [--tree DIR] [--seed N]
 //
@@ -110,7 +110,8 @@ async function soak(): Promise<string[]> {
     `${workers.map(({ actions }) => actions).join(' + ')} actions, ${sum(settings.map(({ changes }) => changes))} changes of settings, ` +
       `${sum(secrets.map(({ written }) => written.size))} secrets, ${uploads.written.size} uploads, ${kills} kills, ${RESTORE_COUNT} restores`,
   );
-  // Every folder has acted on the last restore before its secrets leave. It may need attention, since a secret can be in a file's way.
+  // Every folder has acted on the last restore before its secrets leave. It may need attention, since a secret can be
+  // in a file's way.
   for (const folder of folders) await folder.sync('--all');
   await Promise.all(
     everyone.map(({ member, group }) => member.mt('wait', group, '--timeout', String(SECRETS_WAIT_SECONDS))),
@@ -123,7 +124,8 @@ async function soak(): Promise<string[]> {
   const ignored = statuses.flatMap(({ ignored_paths }) => ignored_paths.map(({ path }) => path));
   console.log(`${statuses[0]!.conflicts} conflict copies, ${new Set(ignored).size} ignored paths`);
   const surviving = new Map([trash, ...folders.map(({ root }) => root)].flatMap((root) => [...marksBelow(root)]));
-  // A version that only the lost folder had may have replaced an earlier one, which the others then have in their archives.
+  // A version that only the lost folder had may have replaced an earlier one, which the others then have in their
+  // archives.
   const archived = new Map(everyone.flatMap((folder) => [...marksBelow(folder.path(ARCHIVE))]));
   const isKept = (mark: string) =>
     surviving.has(mark) || lost.alone.has(mark) || (lost.all.has(mark) && archived.has(mark));
@@ -160,7 +162,10 @@ async function setUp(): Promise<{ folders: Folder[]; keeper: Folder; gateway: Ga
   return { folders, keeper, gateway };
 }
 
-/** @param missing the acknowledged uploads that no folder has. The gateway lists them after its next check. @returns the marks that it gave. */
+/**
+ * @param missing the acknowledged uploads that no folder has. The gateway lists them after its next check.
+ * @returns the marks that it gave.
+ */
 async function rescueStranded(uploads: Uploads, missing: readonly string[]): Promise<Map<string, string>> {
   const directory = join(world.dir, 'rescued');
   mkdirSync(directory);
@@ -189,8 +194,8 @@ async function repeat(act: () => Promise<void>, pauseMsMean: number, random: Prn
 }
 
 /**
- * Takes the directory from under its running daemon. Its user names it again a few seconds later. The other daemons are down while the
- * disks are read, so that none acts on a proof from before.
+ * Takes the directory from under its running daemon. Its user names it again a few seconds later. The other daemons are
+ * down while the disks are read, so that none acts on a proof from before.
  * @returns the marks that it had, and those of them that no other folder had.
  */
 async function loseFolder(

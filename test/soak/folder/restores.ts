@@ -1,4 +1,5 @@
-// The backups and restores of the only tracker in the folder soak. Each restore loses an ignore rule, and suspends the upload link.
+// The backups and restores of the only tracker in the folder soak. Each restore loses an ignore rule, and suspends the
+// upload link.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,5 @@
-// One member's ignored files in the folder soak. They are in directories that everybody renames and deletes, and must reach nobody else.
+// One member's ignored files in the folder soak. They are in directories that everybody renames and deletes, and must
+// reach nobody else.
 import { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import type { Folder } from '../../harness/folders.ts';
@@ -11,7 +12,10 @@ export class Secrets {
   readonly written = new Map<string, string>();
   readonly #folder: Folder;
   readonly #random: Prng;
-  /** The endings that this folder has been seen to ignore by a rule of the group. A restore may have lost that rule since. */
+  /**
+   * The endings that this folder has been seen to ignore by a rule of the group. A restore may have lost that rule
+   * since.
+   */
   readonly #endings = new Set<string>();
 
   constructor(folder: Folder, random: Prng) {

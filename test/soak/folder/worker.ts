@@ -1,5 +1,5 @@
-// One member's random work in the folder soak. No action destroys text unseen: edits append, and a deletion moves the entry to a trash
-// directory outside the folder, where the final check finds what was deleted on purpose.
+// One member's random work in the folder soak. No action destroys text unseen: edits append, and a deletion moves the
+// entry to a trash directory outside the folder, where the final check finds what was deleted on purpose.
 import {
   appendFileSync,
   chmodSync,

@@ -1,4 +1,5 @@
-// Reads CSV as spreadsheets save it: RFC 4180 with any common delimiter and line end. Values stay text, so no number or date is misread.
+// Reads CSV as spreadsheets save it: RFC 4180 with any common delimiter and line end. Values stay text, so no number or
+// date is misread.
 
 /** Where two fit equally well, the earlier one wins: between semicolons, a comma is a decimal sign. */
 const DELIMITERS = ['\t', ';', ',', '|'];

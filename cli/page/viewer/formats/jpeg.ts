@@ -156,7 +156,10 @@ function u16(bytes: Uint8Array, at: number): number {
   return (bytes[at] ?? 0) * 256 + (bytes[at + 1] ?? 0);
 }
 
-/** Whether a file's last bytes could be from within its scans. Those of a whole picture, or of a video after it, have other markers. */
+/**
+ * Whether a file's last bytes could be from within its scans. Those of a whole picture, or of a video after it, have
+ * other markers.
+ */
 export function mayEndInScan(tail: Uint8Array): boolean {
   const markers = tail.filter((_, at) => tail[at - 1] === 0xff);
   return markers.every((marker) => isInScan(marker) || BETWEEN_SCANS.includes(marker));

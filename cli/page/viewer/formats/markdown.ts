@@ -1,5 +1,6 @@
-// Markdown as a tree of known elements, so that no text of a file is ever parsed as HTML. A link leads only to a web or mail address that
-// the file spells out. Other links and all pictures become `reference` and `picture` elements, which ../markdown.tsx resolves.
+// Markdown as a tree of known elements, so that no text of a file is ever parsed as HTML. A link leads only to a web or
+// mail address that the file spells out. Other links and all pictures become `reference` and `picture` elements, which
+// ../markdown.tsx resolves.
 import MarkdownIt, { type Token } from 'markdown-it';
 
 export interface MarkdownElement {

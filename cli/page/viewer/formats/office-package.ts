@@ -1,5 +1,5 @@
-// Finds the parts of an office file by their relationships, and reads their XML (ECMA-376 part 2). Exporters choose their own part names
-// and namespace prefixes, so neither is relied on.
+// Finds the parts of an office file by their relationships, and reads their XML (ECMA-376 part 2). Exporters choose
+// their own part names and namespace prefixes, so neither is relied on.
 import { parser } from 'sax';
 import { isXml, OfficeRefusal, type Parts } from './office-zip.ts';
 import { resolveRelative } from './relative-path.ts';

@@ -1,5 +1,6 @@
-// Unpacks an office file within limits, and packs it again without compression. Sizes are counted while inflating, and never taken from a
-// header. docx-preview gets only the new archive, so it cannot find anything in it that was not counted. Layouts: PKWARE's APPNOTE 4.3.
+// Unpacks an office file within limits, and packs it again without compression. Sizes are counted while inflating, and
+// never taken from a header. docx-preview gets only the new archive, so it cannot find anything in it that was not
+// counted. Layouts: PKWARE's APPNOTE 4.3.
 
 /** An office file's unpacked parts, by their names in the archive. */
 export type Parts = Map<string, Uint8Array>;

@@ -1,4 +1,5 @@
-// Decodes text in the encodings that editors and spreadsheets save: UTF-8 and UTF-16, with or without a byte order mark, and older ones, which it guesses.
+// Decodes text in the encodings that editors and spreadsheets save: UTF-8 and UTF-16, with or without a byte order
+// mark, and older ones, which it guesses.
 
 export interface DecodedText {
   readonly text: string;
@@ -34,7 +35,10 @@ export const ENCODINGS: Readonly<Record<string, string>> = {
 };
 
 const CYRILLIC_WORD = /[А-яЁёІіЇїЄє][а-яёіїє]{2,}/g;
-/** An encoding, what its text looks like, and the share of the characters beyond ASCII that must look so. The first that fits wins. */
+/**
+ * An encoding, what its text looks like, and the share of the characters beyond ASCII that must look so. The first that
+ * fits wins.
+ */
 const GUESSES: readonly (readonly [encoding: string, typical: RegExp, shareMin: number])[] = [
   ['shift_jis', /[ぁ-ヿ]{2,}/g, 0.1],
   ['euc-jp', /[ぁ-ヿ]{2,}/g, 0.1],

@@ -1,4 +1,5 @@
-// Reads the visible cells of an xlsx file as text, and names what else each sheet has (ECMA-376 part 1, §18). It calculates nothing.
+// Reads the visible cells of an xlsx file as text, and names what else each sheet has (ECMA-376 part 1, §18). It
+// calculates nothing.
 
 import { DAY_MS } from '../../../../codec/time.ts';
 import { builtInCodeOf, type CellFormat, cellFormatOf, DAYS_TO_1904, GENERAL } from './cell-format.ts';

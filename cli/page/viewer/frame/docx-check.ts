@@ -1,5 +1,5 @@
-// Compares what was rendered with the document's text. Each text gets a numbered tag before it is rendered, so a lost "3" is noticed even
-// if the document has another.
+// Compares what was rendered with the document's text. Each text gets a numbered tag before it is rendered, so a lost
+// "3" is noticed even if the document has another.
 import { queryAll } from './docx-xml.ts';
 
 /** A noncharacter, which Unicode reserves for such internal use. */

@@ -1,5 +1,15 @@
 // Writes into each run the formatting that changes how its text is read, where docx-preview would lose it.
-import { queryAll, attributeOf, childAt, type MaybeElement, isOn, makeElement, type Styles, styleChainOf, valueAt } from './docx-xml.ts';
+import {
+  attributeOf,
+  childAt,
+  isOn,
+  type MaybeElement,
+  makeElement,
+  queryAll,
+  type Styles,
+  styleChainOf,
+  valueAt,
+} from './docx-xml.ts';
 
 /** The luma, out of 255, up to which a fill is too dark for black text. */
 const DARK_LUMA_MAX = 80;
@@ -30,7 +40,8 @@ function lostPropertiesOf(owners: readonly Element[], fill: string | undefined):
   const lost: Element[] = [];
   // The library ignores a style's superscript, which turns 10⁶ into 106.
   const position = valueAt(inherited('vertAlign'));
-  if (position === 'superscript' || position === 'subscript') lost.push(makeElement('vertAlign', [], { val: position }));
+  if (position === 'superscript' || position === 'subscript')
+    lost.push(makeElement('vertAlign', [], { val: position }));
   // The library renders only the last decoration, so even "no underline" removes a strikethrough.
   if (isOn(inherited('strike')) || isOn(inherited('dstrike'))) lost.push(makeElement('strike'));
   // The library treats the automatic colour as black on any fill.

@@ -1,15 +1,16 @@
-// Writes each list item's label into its paragraph (ECMA-376 part 1, §17.9). docx-preview's CSS counters miss restarts and continuations.
+// Writes each list item's label into its paragraph (ECMA-376 part 1, §17.9). docx-preview's CSS counters miss restarts
+// and continuations.
 import type { Omissions } from '../formats/omissions.ts';
 import { decodeSymbols, fontOf, PRIVATE_SYMBOLS } from './docx-text.ts';
 import {
-  queryAll,
   attributeOf,
   byAttribute,
   childAt,
-  type MaybeElement,
   isOn,
+  type MaybeElement,
   makeElement,
   makeText,
+  queryAll,
   type Styles,
   styleChainOf,
   valueAt,
@@ -65,7 +66,10 @@ export function labelLists(root: Element, numbering: MaybeElement, styles: Style
     const counted = isDeleted ? { ...list, counters: [...list.counters], restarts: new Set(list.restarts) } : list;
     advance(counted, depth);
     if (isHidden) continue;
-    const run = makeElement('r', [...(runProperties ? [runProperties.cloneNode(true)] : []), makeText(labelOf(counted, depth, omissions))]);
+    const run = makeElement('r', [
+      ...(runProperties ? [runProperties.cloneNode(true)] : []),
+      makeText(labelOf(counted, depth, omissions)),
+    ]);
     childAt(run, 'rPr', 'vanish')?.remove();
     paragraph.prepend(isDeleted ? makeElement('del', [run]) : run);
   }
@@ -83,7 +87,9 @@ function listsOf(numbering: MaybeElement, styles: Styles): Map<string | undefine
     const byDepth = (elements: Element[]) =>
       DEPTHS.map((depth) => elements.find((one) => attributeOf(one, 'ilvl') === `${depth}`));
     const overrides = byDepth(queryAll(instance, 'lvlOverride'));
-    const levels = byDepth(queryAll(definition, 'lvl')).map((level, depth) => childAt(overrides[depth], 'lvl') ?? level);
+    const levels = byDepth(queryAll(definition, 'lvl')).map(
+      (level, depth) => childAt(overrides[depth], 'lvl') ?? level,
+    );
     const overridden = overrides.map((override) => valueAt(override, 'startOverride'));
     if (!counters.has(definition)) counters.set(definition, []);
     lists.set(id, {

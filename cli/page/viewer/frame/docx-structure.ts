@@ -1,16 +1,17 @@
-// Rewrites the containers that docx-preview drops or misplaces into those that it draws, and names the objects that it cannot draw.
+// Rewrites the containers that docx-preview drops or misplaces into those that it draws, and names the objects that it
+// cannot draw.
 import { isTrue } from '../formats/office-package.ts';
 import type { Omissions } from '../formats/omissions.ts';
 import { numeralOf } from './docx-lists.ts';
 import {
-  queryAll,
   attributeOf,
   byAttribute,
   childAt,
   type MaybeElement,
-  makeElement,
   makeBorder,
+  makeElement,
   makeText,
+  queryAll,
   unwrap,
   valueAt,
 } from './docx-xml.ts';
@@ -30,15 +31,22 @@ export function chooseAlternatives(root: Element): void {
 }
 
 /** Numbers the notes, and moves them to the end of the body. docx-preview would count from 1 after each page break. */
-export function appendNotes(body: Element, kind: 'footnote' | 'endnote', part: MaybeElement, omissions: Omissions): void {
+export function appendNotes(
+  body: Element,
+  kind: 'footnote' | 'endnote',
+  part: MaybeElement,
+  omissions: Omissions,
+): void {
   const notes = byAttribute(queryAll(part, kind), 'id');
   const settings = body.querySelector(`${kind}Pr`);
   const format = valueAt(settings, 'numFmt') ?? (kind === 'footnote' ? 'decimal' : 'lowerRoman');
   let number = Number(valueAt(settings, 'numStart')) || 1;
   const references = queryAll(body, `${kind}Reference`);
-  if (references.length > 0) body.append(makeElement('p', [makeElement('pPr', [makeElement('pBdr', [makeBorder('bottom')])])]));
+  if (references.length > 0)
+    body.append(makeElement('p', [makeElement('pPr', [makeElement('pBdr', [makeBorder('bottom')])])]));
   // In the body, a picture's id would name another picture.
-  for (const picture of queryAll(part, 'blip, imagedata')) picture.replaceWith(makeElement(picture.localName, [], { id: ' ' }));
+  for (const picture of queryAll(part, 'blip, imagedata'))
+    picture.replaceWith(makeElement(picture.localName, [], { id: ' ' }));
   for (const reference of references) {
     const label = isTrue(attributeOf(reference, 'customMarkFollows')) ? '' : numeralOf(number++, format, omissions);
     const note = notes.get(attributeOf(reference, 'id'));
@@ -53,7 +61,10 @@ function raise(noteRef: Element, label: string): void {
   const run = noteRef.parentElement!;
   const rest = makeElement('r', [childAt(run, 'rPr')?.cloneNode(true) ?? '']);
   while (noteRef.nextSibling) rest.append(noteRef.nextSibling);
-  run.after(makeElement('r', [makeElement('rPr', [makeElement('vertAlign', [], { val: 'superscript' })]), makeText(label)]), rest);
+  run.after(
+    makeElement('r', [makeElement('rPr', [makeElement('vertAlign', [], { val: 'superscript' })]), makeText(label)]),
+    rest,
+  );
   noteRef.remove();
 }
 
@@ -80,7 +91,8 @@ function completeEquations(root: Element): void {
     const name = `${element.localName}Pr`;
     if (!childAt(element, name)) element.prepend(makeElement(name));
     const separator = (valueAt(element, name, 'sepChr') ?? '|').slice(0, 1);
-    for (const argument of queryAll(element, ':scope > e').slice(1)) argument.before(makeElement('r', [makeText(separator)]));
+    for (const argument of queryAll(element, ':scope > e').slice(1))
+      argument.before(makeElement('r', [makeText(separator)]));
   }
   // The library renders every fraction with a bar, which turns "5 choose 2" into five halves.
   for (const stack of queryAll(root, 'f').filter((one) => valueAt(one, 'fPr', 'type') === 'noBar'))
@@ -108,7 +120,9 @@ function replaceObject(object: Element, omissions: Omissions): void {
     const change = object.closest('ins, del');
     if (change) markChanged(box, change);
     const borders = makeElement('tcPr', [makeElement('tcBorders', ['top', 'left', 'bottom', 'right'].map(makeBorder))]);
-    object.closest('p')?.after(makeElement('tbl', [makeElement('tr', [makeElement('tc', [borders, ...box.children])])]));
+    object
+      .closest('p')
+      ?.after(makeElement('tbl', [makeElement('tr', [makeElement('tc', [borders, ...box.children])])]));
   }
   const has = (selector: string): boolean => object.querySelector(selector) !== null;
   if (has('graphicData > pic, pict > shape > imagedata, pict > rect > imagedata, pict > rect[*|hr], pict > line'))

@@ -2,13 +2,13 @@
 import { codePoint } from 'dingbat-to-unicode';
 import type { Omissions } from '../formats/omissions.ts';
 import {
-  queryAll,
   attributeOf,
   childAt,
-  type MaybeElement,
   isOn,
+  type MaybeElement,
   makeElement,
   makeText,
+  queryAll,
   type Styles,
   styleChainOf,
   valueAt,

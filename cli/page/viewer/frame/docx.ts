@@ -9,7 +9,7 @@ import { resolveEmphasis } from './docx-emphasis.ts';
 import { labelLists } from './docx-lists.ts';
 import { appendNotes, chooseAlternatives, simplifyStructure } from './docx-structure.ts';
 import { spellOutText } from './docx-text.ts';
-import { queryAll, attributeOf, byAttribute, childAt, type MaybeElement, isOn, makeElement } from './docx-xml.ts';
+import { attributeOf, byAttribute, childAt, isOn, type MaybeElement, makeElement, queryAll } from './docx-xml.ts';
 
 /**
  * Options for docx-preview. An "alternative chunk" is HTML embedded in the file, so it is not rendered. Page heights

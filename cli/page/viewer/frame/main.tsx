@@ -1,4 +1,5 @@
-// The script of the frame that shows an office file (office.tsx). The build puts it into office.html, whose policy allows only this script.
+// The script of the frame that shows an office file (office.tsx). The build puts it into office.html, whose policy
+// allows only this script.
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';

@@ -1,5 +1,5 @@
-// Accounts and sessions: which users exist, which daemon is logged in as which user, and its address. The receiving tracker has already
-// hashed or checked the password. A check counts here only if the password has not changed since.
+// Accounts and sessions: which users exist, which daemon is logged in as which user, and its address. The receiving
+// tracker has already hashed or checked the password. A check counts here only if the password has not changed since.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -85,7 +85,11 @@ export const accountRules = {
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
-    if (payload.login_code && gateway?.kind === 'browser' && (isSecondFactorRequired(tx.state, user) || proof.isByClusterKey)) {
+    if (
+      payload.login_code &&
+      gateway?.kind === 'browser' &&
+      (isSecondFactorRequired(tx.state, user) || proof.isByClusterKey)
+    ) {
       addLoginCode(tx, user, payload.login_code, {
         session: '',
         ttlMs: LOGIN_CODE_TTL_MS.renewal,

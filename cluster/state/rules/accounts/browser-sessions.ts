@@ -1,5 +1,5 @@
-// Browser and WebDAV sessions. Each is a session like a computer's, bound to a key of its own, but it expires and counts against a limit
-// of its own, so that it never logs a computer out.
+// Browser and WebDAV sessions. Each is a session like a computer's, bound to a key of its own, but it expires and
+// counts against a limit of its own, so that it never logs a computer out.
 import { MtError } from '../../../../codec/errors.ts';
 import { BROWSER_TTL_MS, BROWSERS_PER_USER_MAX, WEBDAV_TTL_MS } from '../../../../codec/limits.ts';
 import type { BrowserLogin } from '../../../../codec/tracker/gateway-rpc.ts';

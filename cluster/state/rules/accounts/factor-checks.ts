@@ -5,7 +5,13 @@
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { type Advice, MtError, type Reason, withCommand } from '../../../../codec/errors.ts';
 import { isKnownDevice } from '../../access/attempts.ts';
-import { findLoginCode, isAuthenticatorBlocked, isSecondFactorRequired, requireLoginCode, wrongCountOf } from '../../access/second-factor.ts';
+import {
+  findLoginCode,
+  isAuthenticatorBlocked,
+  isSecondFactorRequired,
+  requireLoginCode,
+  wrongCountOf,
+} from '../../access/second-factor.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { WRONG_CODES_MAX } from '../../base/limits.ts';
@@ -67,7 +73,8 @@ export function requireCode(tx: Transaction, app: Authenticator, code: CodeVerdi
 function spendingOf(tx: Transaction, app: Authenticator, code: CodeVerdict | undefined): ConsumeFactor | null {
   if (code?.version !== app.version || code.match === null) return null;
   const { kind, match } = code;
-  const isFresh = kind === 'app' ? match > app.lastStep && !isAuthenticatorBlocked(app) : Boolean(app.recoveryHashes[match]);
+  const isFresh =
+    kind === 'app' ? match > app.lastStep && !isAuthenticatorBlocked(app) : Boolean(app.recoveryHashes[match]);
   if (!isFresh) return null;
   return (session) => {
     tx.state.addProof(session, { authenticatorVersion: app.version, codeAt: tx.elapsed });
@@ -93,7 +100,9 @@ function needed(reason: string | Reason, advice: string | Advice): MtError {
 }
 
 function codeMissing(app: Authenticator): MtError {
-  const message = isAuthenticatorBlocked(app) ? BLOCKED : 'This needs the code of your authenticator app, or a recovery code';
+  const message = isAuthenticatorBlocked(app)
+    ? BLOCKED
+    : 'This needs the code of your authenticator app, or a recovery code';
   return needed(
     message,
     withCommand('Give it with ', '--otp CODE', '. Without either, see: mt help SECOND_FACTOR_NEEDED'),

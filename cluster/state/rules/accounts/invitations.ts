@@ -11,7 +11,14 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { requireNotThrottled } from '../../access/attempts.ts';
-import { isRetiredFrom, requireGroup, requireManager, requireNotRetired, requireTreeRules, isGroupManager } from '../../access/guards.ts';
+import {
+  isGroupManager,
+  isRetiredFrom,
+  requireGroup,
+  requireManager,
+  requireNotRetired,
+  requireTreeRules,
+} from '../../access/guards.ts';
 import { groupFieldsOf, invitationsInto, isInvitationExhausted } from '../../access/open-invitations.ts';
 import { isOperatorSession } from '../../access/operator.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
@@ -40,7 +47,7 @@ export const invitationRules = {
     const { daemon } = tx.session();
     const invitation = tx.state.invitations.get(invitation_id);
     if (invitation && tx.state.version >= RULES_SINCE.redemptions && isOperatorSession(tx.state, tx.session())) {
-      endInvitation(tx, invitation);
+      revokeInvitation(tx, invitation);
       return {};
     }
     const managed = invitation?.groups.filter((group) => isGroupManager(group, daemon.user)) ?? [];
@@ -199,12 +206,14 @@ export function revokeInvitationsOf(
 
 /** Revokes those of the invitations that the user has used, since their codes would work under a new name. */
 export function revokeRedeemed(tx: Transaction, user: User, invitations: Iterable<Invitation>): void {
-  const redeemed = [...invitations].filter((one) => one.redemptions.has(user.id) && !isOver(one, tx.elapsed));
-  for (const invitation of redeemed.sort((a, b) => compareText(a.id, b.id))) endInvitation(tx, invitation);
+  const redeemed = [...invitations].filter(
+    (one) => one.redemptions.has(user.id) && !isInvitationExhausted(one, tx.elapsed),
+  );
+  for (const invitation of redeemed.sort((a, b) => compareText(a.id, b.id))) revokeInvitation(tx, invitation);
 }
 
 function recordRedemption(state: State, invitation: Invitation, { id }: User): void {
-  if (state.version < RULES_SINCE.redemptions || isOver(invitation, state.elapsed)) return;
+  if (state.version < RULES_SINCE.redemptions || isInvitationExhausted(invitation, state.elapsed)) return;
   if (!invitation.redemptions.has(id)) state.addRedemption(new Redemption(invitation, id));
 }
 

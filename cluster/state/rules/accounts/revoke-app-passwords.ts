@@ -21,6 +21,8 @@ export function revokeAppPasswordsWithin(tx: Transaction, group: Group, replaced
   const paths = new Set(replaced.flatMap(({ kind, path }) => (kind === 'directory' ? path : [])));
   if (paths.size === 0) return;
   const isWithin = (path: string): boolean => path !== '' && (paths.has(path) || isWithin(parentOf(path)));
-  const within = tx.state.appPasswords.in(group.id).filter((app) => isWithin(resolveAppPassword(tx.state, app)?.root ?? ''));
+  const within = tx.state.appPasswords
+    .in(group.id)
+    .filter((app) => isWithin(resolveAppPassword(tx.state, app)?.root ?? ''));
   revokeAppPasswords(tx, within);
 }

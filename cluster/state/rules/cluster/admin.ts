@@ -4,7 +4,8 @@
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import { resetUserFailures } from '../../access/attempts.ts';
-import { findSession, notAPerson, requireGroup, isGroupManager } from '../../access/guards.ts';
+import { findSession, isGroupManager, notAPerson, requireGroup } from '../../access/guards.ts';
+import { isInvitationExhausted } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { LOGIN_CODE_TTL_MS } from '../../base/limits.ts';
 import type { Payloads, ResultOf } from '../../log/types.ts';
@@ -13,16 +14,20 @@ import { Operator } from '../../model/operators.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { groupsOf, linksOf, requireSuccessor } from '../../queries/offboarding.ts';
-import { addUser, storedPassword, requireUserCapacity } from '../accounts/accounts.ts';
+import { addUser, requireUserCapacity, storedPassword } from '../accounts/accounts.ts';
 import { endSession } from '../accounts/end-session.ts';
-import { excludeFromInvitations, revokeRedeemed, revokeInvitation, revokeInvitationsOf } from '../accounts/invitations.ts';
+import {
+  excludeFromInvitations,
+  revokeInvitation,
+  revokeInvitationsOf,
+  revokeRedeemed,
+} from '../accounts/invitations.ts';
 import { addLoginCode, revokeLoginCodes } from '../accounts/login-codes.ts';
 import { forgetLoggedOutComputers } from '../accounts/second-factor.ts';
 import { suspendLink, suspendLinksOfUser } from '../gateway/links.ts';
 import { addMember } from '../groups/additions.ts';
 import { endMembership, transferOwnership } from '../groups/groups.ts';
 import { closeAccount, isAccountClosing } from '../groups/leaving.ts';
-import { isInvitationExhausted } from '../../access/open-invitations.ts';
 import { resumeAccount, suspendAccount } from './suspensions.ts';
 
 const BY_CLUSTER_KEY = { session: '', ttlMs: LOGIN_CODE_TTL_MS.operator, isByClusterKey: true } as const;

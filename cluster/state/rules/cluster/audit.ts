@@ -1,5 +1,6 @@
-// What goes into the audit trail: every change of access with who made it, failed logins, and the downloads that a gateway reports.
-// Edits are in a group's history. The rows are replicated state, so each type lists its fields: a new field of an event changes no row.
+// What goes into the audit trail: every change of access with who made it, failed logins, and the downloads that a
+// gateway reports. Edits are in a group's history. The rows are replicated state, so each type lists its fields: a new
+// field of an event changes no row.
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';

@@ -4,17 +4,17 @@ import { RULES_SINCE, RULES_VERSION } from '../../../../codec/versions.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { UnknownCommandError } from '../../log/commands.ts';
 import { Policy } from '../../model/policy.ts';
+import { DailyCheckpoint } from '../../model/tree-records.ts';
 import { beginRules2 } from '../../old-rules/rules-2.ts';
 import { beginRules3 } from '../../old-rules/rules-3.ts';
 import { beginRules8 } from '../../old-rules/rules-8.ts';
 import { addDay } from '../../tree/expiry.ts';
 import { adoptEarlierLosses } from '../../tree/link-losses.ts';
+import { backfillInvitationExpiry } from '../accounts/invitations.ts';
+import { revokePasswordOnlyAccess } from '../accounts/second-factor.ts';
 import { expireLocks } from '../files/locks.ts';
 import { expireAppPasswords } from '../gateway/app-passwords.ts';
 import { expireLinksAndBrowsers } from '../gateway/links.ts';
-import { DailyCheckpoint } from '../../model/tree-records.ts';
-import { backfillInvitationExpiry } from '../accounts/invitations.ts';
-import { revokePasswordOnlyAccess } from '../accounts/second-factor.ts';
 
 export const clusterRules = {
   /** Sets quotas and policy. A lower quota applies only to what is created from now on. */

@@ -19,15 +19,15 @@ import type { Session, User } from '../../model/records.ts';
 import { grantsAfterTheft, NO_VIEWER, planLeaving, planRemoval, requireSuccessor } from '../../queries/offboarding.ts';
 import { storeStatusOf } from '../../queries/store-queries.ts';
 import { browsersOf } from '../accounts/browser-sessions.ts';
-import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { requireCode } from '../accounts/factor-checks.ts';
-import { addInvitation, revokeInvitationsOf, groupsOfInvitation } from '../accounts/invitations.ts';
+import { addInvitation, groupsOfInvitation, revokeInvitationsOf } from '../accounts/invitations.ts';
 import { addLoginCode } from '../accounts/login-codes.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { endLink, suspendLink } from '../gateway/links.ts';
 import { addMember, requireNonMember } from '../groups/additions.ts';
-import { tryRetireAsAppPassword, retireFromAccount } from '../groups/computers.ts';
-import { transferOwnership, removeMember } from '../groups/groups.ts';
+import { retireFromAccount, tryRetireAsAppPassword } from '../groups/computers.ts';
+import { removeMember, transferOwnership } from '../groups/groups.ts';
 import { giveRole } from '../groups/roles.ts';
 import { storeRules } from '../groups/store.ts';
 import { removeUser, resetPassword, resetSecondFactor } from './admin.ts';
@@ -56,7 +56,8 @@ export const operatorRules = {
     const { state } = tx;
     const own = requireOperatorSession(tx).daemon.user;
     const user = user_id === own.id ? own : requireNonOperator(state, user_id);
-    if (!tryRetireAsAppPassword(tx, user, fingerprint, null)) retireFromAccount(tx, requireComputer(user, fingerprint, null));
+    if (!tryRetireAsAppPassword(tx, user, fingerprint, null))
+      retireFromAccount(tx, requireComputer(user, fingerprint, null));
     if (!stolen) return {};
     const { links, apps } = grantsAfterTheft(state, user, fingerprint);
     for (const link of links) suspendLink(tx, link, { doubt: 'retired' });
@@ -112,7 +113,9 @@ export const operatorRules = {
     else if (role !== 'owner') giveRole(tx, member, asMember);
     if (role === 'owner' && user !== group.owner) {
       // An operator may invite into any group.
-      transferOwnership(tx, group.members.get(user.id)!, { keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner) });
+      transferOwnership(tx, group.members.get(user.id)!, {
+        keepsInvitations: hasOperatorAuthenticator(tx.state, group.owner),
+      });
     }
     return {};
   },

@@ -5,7 +5,7 @@ import { hasOldRules } from '../../base/limits.ts';
 import { addJob, type Job, type JobKey, removeJob } from '../../model/jobs.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { expireGroup, isDayOver, advanceDay, rewindQuota, shrinkToQuota, sweepGroups } from '../../tree/expiry.ts';
+import { advanceDay, expireGroup, isDayOver, rewindQuota, shrinkToQuota, sweepGroups } from '../../tree/expiry.ts';
 import { THINNING_ROWS, thinSpans, unpin } from '../../tree/timeline.ts';
 import { thinVersions } from '../../tree/versions.ts';
 import { continueHolding } from '../files/holding-job.ts';

@@ -1,16 +1,16 @@
-// Suspending an account: one entry stops everything that acts as it, and deletes no file. `logIn` refuses it until it is
-// resumed. Its spools go on serving, and it stays a member of its groups.
+// Suspending an account: one entry stops everything that acts as it, and deletes no file. `logIn` refuses it until it
+// is resumed. Its spools go on serving, and it stays a member of its groups.
 
 import { isSuspended } from '../../access/operator.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { SuspendedAccount } from '../../model/operators.ts';
 import type { User } from '../../model/records.ts';
 import { computersOf, groupsOf, linksOf, recordOnlyCopies } from '../../queries/offboarding.ts';
-import { revokeRedeemed, revokeInvitationsOf } from '../accounts/invitations.ts';
-import { suspendLink } from '../gateway/links.ts';
-import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
+import { revokeInvitationsOf, revokeRedeemed } from '../accounts/invitations.ts';
 import { revokeLoginCodes } from '../accounts/login-codes.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { releaseLocksOf } from '../files/locks.ts';
+import { suspendLink } from '../gateway/links.ts';
 import { retireFromAccount } from '../groups/computers.ts';
 
 /** Suspends an account. Idempotent. */

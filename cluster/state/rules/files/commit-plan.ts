@@ -1,5 +1,5 @@
-// The first half of a commit: tries its steps on an overlay of the tree, and changes nothing. If none is refused, commit.ts applies all of
-// them without another check, so a commit is atomic without an undo log.
+// The first half of a commit: tries its steps on an overlay of the tree, and changes nothing. If none is refused,
+// commit.ts applies all of them without another check, so a commit is atomic without an undo log.
 
 import { isBelow, isInsideSymlink } from '../../../../codec/group-path.ts';
 import type { DirectoryContents, Refusal } from '../../../../codec/tracker/tree-rpc.ts';

@@ -1,4 +1,5 @@
-// The command `commit` (codec/tracker/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
+// The command `commit` (codec/tracker/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log
+// entry.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
@@ -20,6 +21,7 @@ import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
 import { isForked } from '../../tree/cursors.ts';
 import { addFolder, folderToDrop, isReceivingMode, removeFolder } from '../../tree/folders.ts';
 import {
+  addCompleteShare,
   fallBack,
   holdContent,
   inheritHolders,
@@ -28,16 +30,15 @@ import {
   mayEvict,
   releaseContent,
   shareLimitOf,
-  addCompleteShare,
   unheldWith,
 } from '../../tree/holding.ts';
 import { hasHoldJob, isReleasing } from '../../tree/holding-jobs.ts';
 import { markFound } from '../../tree/lost-contents.ts';
 import { move } from '../../tree/moves.ts';
-import { addToPast, createDirectory, createSymlink, removeEntry, touchEntry, ensureTree } from '../../tree/tree.ts';
+import { addToPast, createDirectory, createSymlink, ensureTree, removeEntry, touchEntry } from '../../tree/tree.ts';
 import { enforceVersionLimit, publishNextVersion } from '../../tree/versions.ts';
-import { publisherOf, refusalsOf, limitPublisherClaims } from './commit-plan.ts';
-import { contentIn, dropFile, requireCallerInGroup, publish, emitVersionEvent } from './files.ts';
+import { limitPublisherClaims, publisherOf, refusalsOf } from './commit-plan.ts';
+import { contentIn, dropFile, emitVersionEvent, publish, requireCallerInGroup } from './files.ts';
 import { emitFetches } from './holding-job.ts';
 import { setKeeping } from './keeping.ts';
 import { hasLinksOrAppPasswords, noteReplaced } from './replacements.ts';

@@ -17,7 +17,7 @@ import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { enforceMetadataQuota } from '../../old-rules/count-limits.ts';
-import { fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf, addCompleteShare } from '../../tree/holding.ts';
+import { addCompleteShare, fallBack, fallBackFromWithdrawn, inheritHolders, shareLimitOf } from '../../tree/holding.ts';
 import { markLost } from '../../tree/lost-contents.ts';
 import { hasMetadataQuota, requireMetadataQuota } from '../../tree/metadata-quota.ts';
 import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
@@ -25,27 +25,27 @@ import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree
 import {
   addVersion,
   adoptDisplaced,
-  versionsWithContent,
   attributesOf,
   endEarlierShares,
   endLatestEarlierShare,
+  enforceVersionLimit,
+  eventFileFields,
   findAnyContent,
   forgetLost,
   hasCopies,
   isRemoved,
-  enforceVersionLimit,
   mayFetchVersion,
   newVersion,
   ownEarlierVersions,
-  eventFileFields,
+  publishNextVersion,
   requireEditor,
   requirePublisher,
   retire,
   STOP_SHARING,
-  publishNextVersion,
-  versionToRestore,
   versionsAt,
   versionsOf,
+  versionsWithContent,
+  versionToRestore,
 } from '../../tree/versions.ts';
 
 /** The attributes of a version whose command carries none. */
@@ -194,7 +194,12 @@ export const fileRules = {
         withCommand('List your shares with: ', 'mt show_shares'),
       );
     }
-    tx.emit({ type: 'share_stopped', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.emit({
+      type: 'share_stopped',
+      ...eventFileFields(file),
+      user_id: daemon.user.id,
+      fingerprint: daemon.fingerprint,
+    });
     endEarlierShares(tx.state, file, daemon);
     if (isSharer) endShare(tx, file, daemon, 'stopped');
     return {};
@@ -332,7 +337,10 @@ function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Pa
   return file;
 }
 
-/** Lists a file under a free name. Since rules 3 it continues the versions of a removed file of that name, which stays restorable. */
+/**
+ * Lists a file under a free name. Since rules 3 it continues the versions of a removed file of that name, which stays
+ * restorable.
+ */
 export function publish(
   tx: Transaction,
   group: Group,
@@ -418,7 +426,12 @@ function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boo
     startShare(tx, file, daemon, complete);
   } else {
     tx.state.entries.setShare(file, daemon, true);
-    tx.emit({ type: 'share_completed', ...eventFileFields(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.emit({
+      type: 'share_completed',
+      ...eventFileFields(file),
+      user_id: daemon.user.id,
+      fingerprint: daemon.fingerprint,
+    });
   }
 }
 

@@ -1,4 +1,5 @@
-// The job by which a daemon gains or loses a content that many files have (tree/holding-jobs.ts), and the events of a folder's fetches.
+// The job by which a daemon gains or loses a content that many files have (tree/holding-jobs.ts), and the events of a
+// folder's fetches.
 import { isProtectedFrom } from '../../access/access.ts';
 import type { Transaction } from '../../access/transaction.ts';
 import { FETCHED_PER_COMMIT_MAX, hasOldRules, NAMED_FETCHES_MAX } from '../../base/limits.ts';
@@ -29,7 +30,8 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
     Math.ceil(state.budget / (mayFallBack ? ROWS_PER_FALLBACK : 1)),
   );
   if (page === undefined) {
-    // A file that was published or restored behind the cursor may have inherited the holder, so a release ends with a pass that finds none.
+    // A file that was published or restored behind the cursor may have inherited the holder, so a release ends with a
+    // pass that finds none.
     job.cursor = HOLDING_POSITION_FORMAT.stringify({ declaration, after: -1, hasChanged: false });
     return declaration.kind === 'hold' || !hasChanged;
   }
@@ -45,7 +47,10 @@ export function continueHolding(tx: Transaction, group: Group, job: Job): boolea
   return false;
 }
 
-/** Gives a version without a copy a holder that a job would add later, so that the version does not count as lost meanwhile. */
+/**
+ * Gives a version without a copy a holder that a job would add later, so that the version does not count as lost
+ * meanwhile.
+ */
 export function holdAheadOfJobs(tx: Transaction, file: File): void {
   const { group } = file;
   for (const job of holdJobsOf(tx.state, group, file.content.manifestHash)) {

@@ -13,7 +13,7 @@ import type { File } from '../../model/entry.ts';
 import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { Lock } from '../../model/tree-records.ts';
-import { type GroupParams, requireGroupAsMember, type PageParams } from '../../queries/queries.ts';
+import { type GroupParams, type PageParams, requireGroupAsMember } from '../../queries/queries.ts';
 import { lockRowOf, removeLock, withFiles } from '../../tree/lock-records.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';

@@ -1,4 +1,5 @@
-// The command `revert` (codec/tracker/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path becomes steps of a commit, which pass the same checks.
+// The command `revert` (codec/tracker/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path
+// becomes steps of a commit, which pass the same checks.
 
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
@@ -17,10 +18,17 @@ import { inheritFrom, inheritHolders } from '../../tree/holding.ts';
 import type { PathState } from '../../tree/path-history.ts';
 import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
 import { touchEntry } from '../../tree/tree.ts';
-import { addVersion, enforceVersionLimit, mayEdit, newVersion, publishNextVersion, versionsAt } from '../../tree/versions.ts';
+import {
+  addVersion,
+  enforceVersionLimit,
+  mayEdit,
+  newVersion,
+  publishNextVersion,
+  versionsAt,
+} from '../../tree/versions.ts';
 import { applyStep } from './commit.ts';
 import { refusalsOf } from './commit-plan.ts';
-import { requireCallerInGroup, emitVersionEvent } from './files.ts';
+import { emitVersionEvent, requireCallerInGroup } from './files.ts';
 import { hasLinksOrAppPasswords, noteEntered, otherDirectoriesAbove } from './replacements.ts';
 
 export const revertRules = {

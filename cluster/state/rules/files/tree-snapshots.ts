@@ -1,4 +1,5 @@
-// Named snapshots of a group's tree. A snapshot is only a pinned revision (timeline.ts), so taking one costs the same for any tree.
+// Named snapshots of a group's tree. A snapshot is only a pinned revision (timeline.ts), so taking one costs the same
+// for any tree.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';

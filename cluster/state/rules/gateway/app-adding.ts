@@ -14,7 +14,7 @@ import type { File } from '../../model/entry.ts';
 import { isOwnNewFile, pathBelow } from '../../queries/app-queries.ts';
 import { addCompleteShare } from '../../tree/holding.ts';
 import { findIgnoringCase } from '../../tree/similar-names.ts';
-import { isPathUnused, numberedNames, findNumberedCopy } from './numbered-names.ts';
+import { findNumberedCopy, isPathUnused, numberedNames } from './numbered-names.ts';
 import { openSpool, requireSpoolQuota } from './spools.ts';
 
 /** Throws FORBIDDEN unless the edit creates a directory or touches the app password's own new file. */
@@ -53,7 +53,9 @@ export function pathToAdd(tx: Transaction, app: AppPassword, path: string): stri
   const taken = findIgnoringCase(tx.state, group, path);
   if (!taken || (taken.path === path && taken.content.size === 0 && isOwnNewFile(app, taken, tx.now))) return path;
   const directory = parentOf(path);
-  const free = numberedNames(leafName(path), tx.index).find((name) => isPathUnused(tx.state, group, join(directory, name)));
+  const free = numberedNames(leafName(path), tx.index).find((name) =>
+    isPathUnused(tx.state, group, join(directory, name)),
+  );
   if (free !== undefined) return pathBelow(directory, free);
   throw new MtError('FILE_EXISTS', `"${path}" and its numbered names are taken`, 'Send it again.');
 }

@@ -1,5 +1,5 @@
-// Changes through an app password. Each is confined to the password's directory here, and then runs the page's own command in its user's
-// name, so it meets the same rights, locks and quotas, and leaves the same history.
+// Changes through an app password. Each is confined to the password's directory here, and then runs the page's own
+// command in its user's name, so it meets the same rights, locks and quotas, and leaves the same history.
 
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, join, leafName, parentOf } from '../../../../codec/group-path.ts';
@@ -11,7 +11,7 @@ import { toHex } from '../../base/bytes.ts';
 import type { AppPassword } from '../../model/app-passwords.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
-import { type ResolvedAppPassword, pathBelow, requireAppPassword, requireWritable } from '../../queries/app-queries.ts';
+import { pathBelow, type ResolvedAppPassword, requireAppPassword, requireWritable } from '../../queries/app-queries.ts';
 import { isInFolder } from '../../tree/folders.ts';
 import { findIgnoringCase } from '../../tree/similar-names.ts';
 import { delegateOf } from '../accounts/browser-sessions.ts';
@@ -72,7 +72,11 @@ function asUser<R>(tx: Transaction, { app }: ResolvedAppPassword, work: (own: Tr
 }
 
 /** Applies one edit. Returns false if a directory's removal is not complete yet. */
-function applyAppEdit(tx: Transaction, { app, root }: ResolvedAppPassword, edit: Exclude<AppEdit, { op: 'note_use' }>): boolean {
+function applyAppEdit(
+  tx: Transaction,
+  { app, root }: ResolvedAppPassword,
+  edit: Exclude<AppEdit, { op: 'note_use' }>,
+): boolean {
   const { group } = app.terms;
   const named = { group_id: group.id, path: pathBelow(root, edit.path) };
   const { path } = named;
@@ -150,7 +154,12 @@ function requireFreePlace({ state }: Transaction, group: Group, path: string, mo
 }
 
 /** Checks the precondition `expect`, and returns the entry at the path. @throws MtError VERSION_CONFLICT */
-function requireExpected({ state }: Transaction, group: Group, path: string, expect: PathPrecondition): Entry | undefined {
+function requireExpected(
+  { state }: Transaction,
+  group: Group,
+  path: string,
+  expect: PathPrecondition,
+): Entry | undefined {
   const entry = state.entries.at(group, path);
   const isMet =
     typeof expect === 'string'

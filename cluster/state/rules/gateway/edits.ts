@@ -1,5 +1,5 @@
-// Changes of a tree by somebody who has no folder: a browser, or the visitor of an upload link. Each becomes steps of a commit, which pass
-// the same checks of rights, locks and quotas.
+// Changes of a tree by somebody who has no folder: a browser, or the visitor of an upload link. Each becomes steps of a
+// commit, which pass the same checks of rights, locks and quotas.
 import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
@@ -14,7 +14,7 @@ import type { State } from '../../model/state.ts';
 import { requireLink, requireTarget } from '../../queries/link-queries.ts';
 import { isInFolder } from '../../tree/folders.ts';
 import { followMoves } from '../../tree/follow-moves.ts';
-import { inheritFrom, inheritHolders, shareLimitOf, addCompleteShare } from '../../tree/holding.ts';
+import { addCompleteShare, inheritFrom, inheritHolders, shareLimitOf } from '../../tree/holding.ts';
 import { stateOfPath } from '../../tree/path-history.ts';
 import { findCaseCollision } from '../../tree/similar-names.ts';
 import { ensureTree } from '../../tree/tree.ts';

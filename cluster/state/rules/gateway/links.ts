@@ -35,13 +35,16 @@ import { linksShowing } from '../../tree/link-losses.ts';
 import { narrowScope, wholeTree } from '../../tree/path-history.ts';
 import { changeTree } from '../../tree/tree.ts';
 import { storedPassword } from '../accounts/accounts.ts';
-import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { revokeLoginCodes } from '../accounts/login-codes.ts';
+import { revokeAppPasswords } from '../accounts/revoke-app-passwords.ts';
 import { requireCallerInGroup } from '../files/files.ts';
 import { forgetGatewayKey, recordGatewayKey } from './gateway-keys.ts';
 
-/** The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of those. */
+/**
+ * The entry ids that a restore skips. Lost commits have used some, and a folder would take a new directory for one of
+ * those.
+ */
 const LOST_IDS = 2 ** 24;
 
 export const linkRules = {

@@ -18,7 +18,7 @@ import { locateHolders } from '../../queries/proof-queries.ts';
 import { checkPurged } from '../../queries/purge-plan.ts';
 import { checkContents } from '../../queries/tree-queries.ts';
 import { LIMIT } from '../../storage/database.ts';
-import { isEvictionProven, releaseContent, addCompleteShare, unheldWith } from '../../tree/holding.ts';
+import { addCompleteShare, isEvictionProven, releaseContent, unheldWith } from '../../tree/holding.ts';
 import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
 import { endSession } from '../accounts/end-session.ts';
 import { countsAsGateway } from './gateway-keys.ts';
@@ -222,7 +222,9 @@ export function checkSpooled(
     ...params,
     items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
   });
-  const isDisclosed = params.hashes.map((hash) => !isConfined(state, daemon) || holds(state, group, daemon, toHex(hash)));
+  const isDisclosed = params.hashes.map(
+    (hash) => !isConfined(state, daemon) || holds(state, group, daemon, toHex(hash)),
+  );
   const contents = params.hashes.map((hash, at) => {
     if (!isDisclosed[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
     const held = currentAtKey(state, group, daemon, toHex(hash));
@@ -239,7 +241,11 @@ export function checkSpooled(
   });
   const disclosed = (items: readonly number[]): number[] => items.filter((at) => isDisclosed[at]);
   const computers = holders
-    .map(({ peer, items, archived_items }) => ({ peer, items: disclosed(items), archived_items: disclosed(archived_items) }))
+    .map(({ peer, items, archived_items }) => ({
+      peer,
+      items: disclosed(items),
+      archived_items: disclosed(archived_items),
+    }))
     .filter(({ items, archived_items }) => items.length + archived_items.length > 0);
   return { index, contents, holders: computers, epoch: group.epoch };
 }

@@ -68,5 +68,7 @@ export function addMember(
  * be trusted from the second addition on.
  */
 function editsWith(author: User, user: User): boolean {
-  return [...user.groups].some((group) => group.members.get(author.id)?.isReader === false && hasAcceptedGroup(group, user));
+  return [...user.groups].some(
+    (group) => group.members.get(author.id)?.isReader === false && hasAcceptedGroup(group, user),
+  );
 }

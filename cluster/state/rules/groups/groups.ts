@@ -4,28 +4,41 @@ import { withCause } from '../../../../codec/causes/causes.ts';
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { type LastCopies, pathChecksum } from '../../../../codec/tracker/last-copies.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
-import { requireGroup, requireManager, requireMember, requireMemberNamed, requireOwner, requireTreeRules, requireManagedMember } from '../../access/guards.ts';
+import {
+  requireGroup,
+  requireManagedMember,
+  requireManager,
+  requireMember,
+  requireMemberNamed,
+  requireOwner,
+  requireTreeRules,
+} from '../../access/guards.ts';
 import { nextOwnerOf } from '../../access/next-owner.ts';
 import { invitationsInto } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { copyOfText } from '../../base/bytes.ts';
 import { hasOldRules } from '../../base/limits.ts';
 import { oldGroupNumber } from '../../model/directories.ts';
-import { Group, Member, JoinRequest } from '../../model/records.ts';
+import { Group, JoinRequest, Member } from '../../model/records.ts';
 import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
 import { lastCopiesOf } from '../../queries/computer-queries.ts';
+import type { SoleCopies } from '../../queries/copy-queries.ts';
 import { invitationEffects, linksOf, NO_VIEWER, otherManagedGroups } from '../../queries/offboarding.ts';
-import { changeTree, raiseRevision, ensureTree } from '../../tree/tree.ts';
+import { changeTree, ensureTree, raiseRevision } from '../../tree/tree.ts';
 import { requireFreeId, requireFreeName, setDisplayName } from '../accounts/display-names.ts';
-import { excludeFromInvitations, revokeRedeemed, revokeInvitation, revokeInvitationsInto } from '../accounts/invitations.ts';
+import {
+  excludeFromInvitations,
+  revokeInvitation,
+  revokeInvitationsInto,
+  revokeRedeemed,
+} from '../accounts/invitations.ts';
 import { endKeeping } from '../files/keeping.ts';
+import { releaseLocksOf } from '../files/locks.ts';
 import { handOverSpools } from '../gateway/spools.ts';
+import { dissolveGroup } from './dissolving.ts';
 import { endShares } from './leaving.ts';
 import { setRole } from './roles.ts';
-import { removeStoreMember, initStoreChoice } from './store.ts';
-import type { SoleCopies } from '../../queries/copy-queries.ts';
-import { releaseLocksOf } from '../files/locks.ts';
-import { dissolveGroup } from './dissolving.ts';
+import { initStoreChoice, removeStoreMember } from './store.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team, display_name, store }) {

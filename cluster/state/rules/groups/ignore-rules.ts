@@ -1,4 +1,5 @@
-// A group's ignore rules: an ordered list of patterns that the owner and admins edit. Daemons apply them; the trackers only store them.
+// A group's ignore rules: an ordered list of patterns that the owner and admins edit. Daemons apply them; the trackers
+// only store them.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { IGNORE_RULES_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { requireGroup, requireManager, requireTreeRules } from '../../access/guards.ts';
@@ -6,7 +7,7 @@ import type { Rules } from '../../access/transaction.ts';
 import { IGNORE_RULES_LENGTH_MAX } from '../../base/limits.ts';
 import type { State } from '../../model/state.ts';
 import { IgnoreRule } from '../../model/tree-records.ts';
-import { raiseRevision, ensureTree } from '../../tree/tree.ts';
+import { ensureTree, raiseRevision } from '../../tree/tree.ts';
 
 export const ignoreRules = {
   /** Adds and removes rules. Later rules override earlier ones, so adding an existing rule moves it to the end. */

@@ -1,5 +1,5 @@
-// What becomes of a group's files when a member leaves, and of a user's files when the account is removed. Both take effect at once, and a
-// job deals with the files one by one.
+// What becomes of a group's files when a member leaves, and of a user's files when the account is removed. Both take
+// effect at once, and a job deals with the files one by one.
 
 import { RULES_SINCE } from '../../../../codec/versions.ts';
 import type { Transaction } from '../../access/transaction.ts';
@@ -19,7 +19,9 @@ import { holdAheadOfJobs } from '../files/holding-job.ts';
 /** What losing a file takes of a command's budget: it leaves a version, a span, a tombstone and an event. */
 const ROWS_PER_ORPHAN = 2;
 
-/** Takes the user's daemons out of the group's sets of sharers, and starts the job for the versions that only they had. */
+/**
+ * Takes the user's daemons out of the group's sets of sharers, and starts the job for the versions that only they had.
+ */
 export function endShares({ state }: Transaction, group: Group, user: User): void {
   if (removeSharers(state, group, user.daemons.items(), user))
     startJob(state, { kind: 'orphans', tree: group.number, subject: user.id }, { by: state.stamp.by || user.id });

@@ -10,7 +10,7 @@ import type { Actor, Payloads } from '../../log/types.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { planPurge, findContentOutside } from '../../queries/purge-plan.ts';
+import { findContentOutside, planPurge } from '../../queries/purge-plan.ts';
 import { requireGroupAsMember } from '../../queries/queries.ts';
 import { changeTree, ensureTree } from '../../tree/tree.ts';
 import { eventFileFields } from '../../tree/versions.ts';

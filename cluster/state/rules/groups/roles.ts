@@ -1,12 +1,13 @@
 // The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
-// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner, an admin or an operator.
+// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its
+// owner, an admin or an operator.
 import { MtError, withCommand } from '../../../../codec/errors.ts';
 import { requireGroup, requireManagedMember, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import type { Payloads, Role } from '../../log/types.ts';
 import type { Member } from '../../model/records.ts';
 import { raiseRevision } from '../../tree/tree.ts';
-import { revokeInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { excludeFromInvitations, revokeInvitationsInto } from '../accounts/invitations.ts';
 import { releaseLocksOf } from '../files/locks.ts';
 
 export const roleRules = {

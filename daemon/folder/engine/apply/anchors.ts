@@ -1,5 +1,6 @@
-// Lets the selection follow the group's moves. Its paths are tied to entry ids before the remote tree changes, and rewritten once the feed
-// has been read to its end. Both are part of the folder's progress, so a crash never separates the selection from the tree.
+// Lets the selection follow the group's moves. Its paths are tied to entry ids before the remote tree changes, and
+// rewritten once the feed has been read to its end. Both are part of the folder's progress, so a crash never separates
+// the selection from the tree.
 
 import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';

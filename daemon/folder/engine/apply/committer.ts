@@ -103,7 +103,8 @@ export class Committer {
     const replaced = isPublishing || this.#mayPublish() ? db.progress.replaced?.slice(0, BATCH_ITEMS_MAX) : undefined;
     // In the middle of a large deletion nearly all claims are releases, which have to wait for its end.
     const isDeleting = batch.steps.length > 0 && batch.steps.every(({ op }) => op === 'remove');
-    // A `put` makes this daemon a holder under one name. With `hold` in the same commit it is one under every name, and needs no claim.
+    // A `put` makes this daemon a holder under one name. With `hold` in the same commit it is one under every name, and
+    // needs no claim.
     const put = contentsPut(batch.effects);
     const claims = isDeleting ? NO_CLAIMS : this.#claims(BATCH_ITEMS_MAX - put.size);
     const { held, released, isWithheld } = claims;
@@ -128,7 +129,8 @@ export class Committer {
     });
     if (result.outcome === 'applied') {
       db.progress.reported = reportKey(report);
-      // The trackers ignore a reader's report, and a revision that the feed has not brought may have made this user one.
+      // The trackers ignore a reader's report, and a revision that the feed has not brought may have made this user
+      // one.
       if (isPublishing || result.revision === db.progress.revision)
         db.progress.replaced?.splice(0, replaced?.length ?? 0);
       else if (replaced) this.isFeedCurrent = false;

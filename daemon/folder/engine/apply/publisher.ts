@@ -33,7 +33,7 @@ import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
 import { adoptMove } from './rebase.ts';
-import { unpackedCountsOf, formerMembers } from './unpacking.ts';
+import { formerMembers, unpackedCountsOf } from './unpacking.ts';
 
 interface Queued {
   /** The rows that wait for the step; the first is the one that was reconciled. */
@@ -66,7 +66,8 @@ export class Publisher {
     const { trees } = this.#space;
     // Such a step changes what other rows mean, so it is committed alone.
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
-    // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it was hashed.
+    // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it
+    // was hashed.
     const isFile = step.op === 'put' && row.local!.kind === 'file';
     const obstacle = isFile && this.#space.inUse.obstacleToPublishing(row);
     this.#preconditions.require(row);
@@ -99,7 +100,11 @@ export class Publisher {
     return queue;
   }
 
-  /** Commits what is queued. @returns its paths if it was applied, and has neither a move nor a removal. @throws MtError */
+  /**
+   * Commits what is queued.
+   * @returns its paths if it was applied, and has neither a move nor a removal.
+   * @throws MtError
+   */
   async flush(): Promise<string[]> {
     const queue = this.clear();
     if (queue.length === 0) return [];
@@ -238,7 +243,8 @@ export class Publisher {
     } else if (refused.step.op === 'move' && reason !== 'stale') {
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
     } else if (reason === 'stale' || reason === 'locked') {
-      // The feed that follows brings the change that made it stale, and wakes the row. An earlier step's limit may have refused it already.
+      // The feed that follows brings the change that made it stale, and wakes the row. An earlier step's limit may have
+      // refused it already.
       if (trees.get(path).state !== 'problem') trees.update(path, { state: 'waiting' });
     } else {
       // The steps that follow an unpacking are its files. The bundle stays whole, and they wait for it.

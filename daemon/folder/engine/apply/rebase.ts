@@ -10,8 +10,8 @@ import { noteIfReplaced } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
 /**
- * Lets the bases follow a rename on the disk without publishing it. Unless the group has the entry at `to` as well, it then looks as if the
- * group had moved it away from there, so the reconciler renames it to the group's path.
+ * Lets the bases follow a rename on the disk without publishing it. Unless the group has the entry at `to` as well, it
+ * then looks as if the group had moved it away from there, so the reconciler renames it to the group's path.
  */
 export function adoptMove(space: Workspace, from: string, to: string): void {
   const source = space.trees.get(from);

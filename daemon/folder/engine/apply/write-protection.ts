@@ -1,5 +1,6 @@
-// Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
-// bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
+// Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded
+// durably before its write bits are cleared, and forgotten only after they are back, so a crash leaves no file
+// read-only.
 import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';
 import { isIdentical, NO_BIRTH } from '../../core/entries.ts';
@@ -13,7 +14,9 @@ const WRITE_BITS = 0o222;
 
 export class WriteProtection {
   readonly #space: Workspace;
-  /** By path, the inode that was last protected. It is not protected twice, so a user can make it writable on purpose. */
+  /**
+   * By path, the inode that was last protected. It is not protected twice, so a user can make it writable on purpose.
+   */
   readonly #handled = new Map<string, string>();
   /** How many names could not be scanned in the last round, while a file was missing. */
   #unscannedCount = 0;
@@ -60,7 +63,10 @@ export class WriteProtection {
     for (const path of due.filter(isRecorded)) this.#protect(path);
   }
 
-  /** Runs a step with the file writable: Windows replaces no read-only file, and neither archived files nor conflict copies are locked. */
+  /**
+   * Runs a step with the file writable: Windows replaces no read-only file, and neither archived files nor conflict
+   * copies are locked.
+   */
   withWritable(path: string, step: () => void): void {
     const file = this.#space.db.progress.protected?.find((other) => other.path === path);
     if (!file) return step();
@@ -103,8 +109,8 @@ export class WriteProtection {
   ): Promise<ProtectedFile[]> {
     const { trees } = this.#space;
     const { path } = file;
-    // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being debounced. Such a row is
-    // still dirty if no batch has run, as in a paused folder.
+    // The row of a name that cannot be scanned has no inode, and no scan reads below a directory that is being
+    // debounced. Such a row is still dirty if no batch has run, as in a paused folder.
     const isGone = (): boolean =>
       isFullyScanned && !trees.has('unsettled') && !trees.has('dirty') && this.#countUnscanned() === 0;
     if (path === null) {

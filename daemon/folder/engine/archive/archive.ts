@@ -1,5 +1,6 @@
-// The archive in `.mt-kept/<group>/`: every file that a pull replaces or removes moves here. A file that turns out to differ from the version
-// it was taken for, because a program still had it open or wrote through mmap, returns to the folder as a conflict copy.
+// The archive in `.mt-kept/<group>/`: every file that a pull replaces or removes moves here. A file that turns out to
+// differ from the version it was taken for, because a program still had it open or wrote through mmap, returns to the
+// folder as a conflict copy.
 
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -15,7 +16,7 @@ import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { membersOf } from '../bundles/contents.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
-import type { ArchivedFile, ArchiveDisposition } from '../database/archive-table.ts';
+import type { ArchiveDisposition, ArchivedFile } from '../database/archive-table.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import { confirmImported } from '../scan/imported.ts';
 import { unreadableEntry } from '../scan/observer.ts';
@@ -192,7 +193,10 @@ export class Archive {
     return files.length === VERIFIED_AT_ONCE && done > 0;
   }
 
-  /** Compares stamps, and marks the files that differ or cannot be read for `verify`. @returns whether all are unchanged. */
+  /**
+   * Compares stamps, and marks the files that differ or cannot be read for `verify`.
+   * @returns whether all are unchanged.
+   */
   check(files: readonly ArchivedFile[]): boolean {
     const changed = files.filter((file) => !orNull(() => this.#isUnchanged(file)));
     for (const file of changed) this.#space.archived.put({ ...file, isVerified: false });
@@ -287,7 +291,11 @@ export class Archive {
     return linkCount > 1 && trees.withInode(inode).some(isAt);
   }
 
-  #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, disposition?: ArchiveDisposition): void {
+  #add(
+    name: string,
+    { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>,
+    disposition?: ArchiveDisposition,
+  ): void {
     const space = this.#space;
     this.addedCount++;
     space.purgeBacklog.onArchived(name);
@@ -327,7 +335,8 @@ export class Archive {
       }
       let local = file.local.kind === 'bundle' && this.#isUnchanged(file) ? file.local : null;
       local ??= confirmImported(this.#space, file.local, this.diskPathOf(file), stat);
-      // A bundle's stamp also changes when the folder is copied, or its disk renumbers inodes. A recovered one has no manifest yet.
+      // A bundle's stamp also changes when the folder is copied, or its disk renumbers inodes. A recovered one has no
+      // manifest yet.
       if (stat.kind === 'directory' && file.local.kind === 'bundle' && (!local || isRecovered(file))) {
         const copy = this.#bundles.copies.recognise(this.diskPathOf(file), [file.local]);
         if (copy === 'pending') return false;

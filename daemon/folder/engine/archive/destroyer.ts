@@ -1,5 +1,6 @@
-// The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes. It adds what the
-// disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a reason.
+// The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes.
+// It adds what the disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a
+// reason.
 import { isErrno } from '../../../base/system/disk-error.ts';
 import type { DestroyReason, RetentionStatus } from '../../core/retention.ts';
 import { destroyReason } from '../../core/retention.ts';

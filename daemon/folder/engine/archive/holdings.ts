@@ -61,7 +61,10 @@ export class Holdings {
     if (hash !== null && !contents.isClaimed(hash) && this.renamedFrom(row).length > 0) contents.claim(hash);
   }
 
-  /** Deletes the manifest of a content that is not held. That of a lost or changed bundle stays: unlike a file's, it cannot be computed again. */
+  /**
+   * Deletes the manifest of a content that is not held. That of a lost or changed bundle stays: unlike a file's, it
+   * cannot be computed again.
+   */
   deleteManifest(hash: string): void {
     const { contents, trees } = this.#space;
     if (!contents.get(hash)?.tree || !trees.needsBundle(hash)) contents.delete(hash);

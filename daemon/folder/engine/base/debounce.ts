@@ -22,10 +22,15 @@ const WAIT_MS_MAX = 30_000;
 export const LONE_MS = 100;
 /** A file that has changed for longer than this is growing. */
 const SAVE_MS_MAX = 250;
-/** A log stays open for ever. So a file with a writer is overdue once it has been quiet this long, or has waited this long. */
+/**
+ * A log stays open for ever. So a file with a writer is overdue once it has been quiet this long, or has waited this
+ * long.
+ */
 const WRITER_QUIET_MS_MAX = 30_000;
 const WRITER_WAIT_MS_MAX = 5 * 60_000;
-/** Node reports no close, so the writer is polled. The pause is a share of the time for which the file has been quiet. */
+/**
+ * Node reports no close, so the writer is polled. The pause is a share of the time for which the file has been quiet.
+ */
 const POLL_MS_MIN = 1_000;
 const POLL_MS_MAX = 10_000;
 const POLL_BACKOFF = 1 / 30;

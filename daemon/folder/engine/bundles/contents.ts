@@ -66,7 +66,11 @@ export function extrasIn(
  * directory. Its ignored files then stay where they are, instead of moving to the archive with the whole. So is an
  * unpublished one with a purged file, so that only that file waits.
  */
-export function mustUnpack(space: Workspace, { path, base, remote, marks }: Row, extras: readonly BundleExtra[]): boolean {
+export function mustUnpack(
+  space: Workspace,
+  { path, base, remote, marks }: Row,
+  extras: readonly BundleExtra[],
+): boolean {
   if (!base && marks.purge?.isPart && marks.purge.waits) return true;
   if (base?.local.kind !== 'bundle' || !remote || remote.kind === 'bundle') return false;
   const isIgnored = ([inner, kind]: BundleMember): boolean =>

@@ -1,5 +1,5 @@
-// Recognises a bundle by its bytes when the stamps of its files have changed, as after `cp -a` to another disk. The directory is hashed in
-// the background, as its uploader hashed it.
+// Recognises a bundle by its bytes when the stamps of its files have changed, as after `cp -a` to another disk. The
+// directory is hashed in the background, as its uploader hashed it.
 
 import { decodeTree, encodeTree, type TreeEntry } from '../../../../codec/content/tree.ts';
 import { isBelow, join } from '../../../../codec/group-path.ts';

@@ -1,5 +1,5 @@
-// A bundle is a directory that the group has as one content. The folder treats it as one entry until something in it changes; then its
-// files become entries of their own.
+// A bundle is a directory that the group has as one content. The folder treats it as one entry until something in it
+// changes; then its files become entries of their own.
 import { createHash } from 'node:crypto';
 import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import { type Local, NO_LOCAL } from '../../core/entries.ts';

@@ -65,7 +65,9 @@ export class Edits {
   }
 
   /**
-   * Saves an edit of a small file, which keeps its permissions. @param source as for `add`. @param sha1 of the bytes that were edited.
+   * Saves an edit of a small file, which keeps its permissions.
+   * @param source as for `add`.
+   * @param sha1 of the bytes that were edited.
    * @throws MtError VERSION_CONFLICT if the disk or the group has another version, LOCKED, FORBIDDEN
    */
   async replace(path: string, source: string, sha1: string): Promise<void> {
@@ -144,7 +146,8 @@ export class Edits {
 
   /**
    * Deletes an entry and its descendants from the disk, except those that do not sync.
-   * @returns how many stay, and the group's files that this folder cannot delete: they are not on the disk, or are another member's.
+   * @returns how many stay, and the group's files that this folder cannot delete: they are not on the disk, or are
+   * another member's.
    */
   delete(path: string): Promise<{ kept: number; others: string[] }> {
     return this.#edit([path], async (deps) => {
@@ -179,7 +182,10 @@ export class Edits {
     });
   }
 
-  /** Runs `work` on a current scan of `paths`. A refusal does not reach the engine, which would restart as after a crash. */
+  /**
+   * Runs `work` on a current scan of `paths`. A refusal does not reach the engine, which would restart as after a
+   * crash.
+   */
   async #edit<T>(paths: readonly string[], work: (deps: Deps) => T | Promise<T>): Promise<T> {
     for (const path of paths) requireValid(path);
     if (this.#deps.space.failure) throw this.#deps.space.failure;

@@ -15,8 +15,8 @@ import { diskPathWithin } from '../../disk/root.ts';
 import { RootChanged } from '../../ports/disk.ts';
 import type { Rules } from '../../rules/ignore.ts';
 import type { StoppedFile } from '../../rules/settings.ts';
-import type { Loop } from '../round/loop.ts';
 import type { Deps } from '../round/deps.ts';
+import type { Loop } from '../round/loop.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -156,7 +156,10 @@ function addBase(space: Workspace, scanner: Scanner, diskPath: string, imported:
   if (space.db.progress.revision > 0) space.relyOn(diskPath, local.kind === 'file');
 }
 
-/** Adds a local entry that no scan has seen. Its ancestors get one too, or the scanner would not notice that they are missing. */
+/**
+ * Adds a local entry that no scan has seen. Its ancestors get one too, or the scanner would not notice that they are
+ * missing.
+ */
 function place(space: Workspace, diskPath: string, local: Local, marks: Marks): void {
   const { trees } = space;
   const path = diskPath.normalize();

@@ -1,4 +1,5 @@
-// Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder is copied.
+// Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder
+// is copied.
 
 import { moveSourcesOf } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';

@@ -1,7 +1,9 @@
-// Moves a folder to the directory that `mt keep` has named. The record has both places from the start, and no round runs until the move is
-// done, so it resumes after a crash. The base moves with the files, and no absence is published afterwards.
+// Moves a folder to the directory that `mt keep` has named. The record has both places from the start, and no round
+// runs until the move is done, so it resumes after a crash. The base moves with the files, and no absence is published
+// afterwards.
 //
-//   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps ──▶ delete what was copied ──▶ remove the old marker
+//   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps ──▶ delete what was copied ──▶ remove
+//   the old marker
 
 import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';

@@ -45,7 +45,15 @@ export class ArchiveTable {
 
   put({ name, path, local, archivedAtMs, isVerified, disposition }: ArchivedFile): void {
     this.#db.begin();
-    this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), disposition);
+    this.#put.run(
+      name,
+      path,
+      local.content,
+      JSON.stringify(packLocal(local)),
+      archivedAtMs,
+      Number(isVerified),
+      disposition,
+    );
   }
 
   /** Marks a file as verified. @param local its stamp when it was hashed. */
@@ -119,7 +127,14 @@ export class ArchiveTable {
       () => `SELECT name, path, local, archived_at, verified, fate FROM archive WHERE ${where}`,
     );
     return (statement.all(values) as Stored[]).map(([name, path, local, archivedAtMs, verified, disposition]) => {
-      return { name, path, local: unpackLocal(JSON.parse(local)), archivedAtMs, isVerified: verified === 1, disposition };
+      return {
+        name,
+        path,
+        local: unpackLocal(JSON.parse(local)),
+        archivedAtMs,
+        isVerified: verified === 1,
+        disposition,
+      };
     });
   }
 }

@@ -10,7 +10,13 @@ export interface StoredContent {
 }
 
 /** An entry of a bundle. */
-export type BundleMember = [path: string, kind: 'file' | 'directory', content: string, size: number, executable: boolean];
+export type BundleMember = [
+  path: string,
+  kind: 'file' | 'directory',
+  content: string,
+  size: number,
+  executable: boolean,
+];
 
 export class Contents {
   /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
@@ -103,7 +109,9 @@ export class Contents {
     return (this.#originOf.get(hash) as string | undefined) ?? null;
   }
 
-  /** Records that the content may come from a purged bundle. That is enough to withhold a file, but not to delete it. */
+  /**
+   * Records that the content may come from a purged bundle. That is enough to withhold a file, but not to delete it.
+   */
   suspect(hash: string): void {
     this.#db.begin();
     this.#db.sql.prepare(`INSERT OR IGNORE INTO path_records VALUES ('suspect', ?, 'true')`).run(hash);

@@ -1,5 +1,5 @@
-// The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine waits for the disk:
-// no base is durable before the files that it describes.
+// The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine
+// waits for the disk: no base is durable before the files that it describes.
 
 import { existsSync } from 'node:fs';
 import Database, { type Statement } from 'better-sqlite3';

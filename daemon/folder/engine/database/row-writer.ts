@@ -1,5 +1,5 @@
-// A write-back buffer for the table `entries`. Several changes of one row become one statement, which sets only the columns that differ,
-// because SQLite rewrites the index of every column that a statement names.
+// A write-back buffer for the table `entries`. Several changes of one row become one statement, which sets only the
+// columns that differ, because SQLite rewrites the index of every column that a statement names.
 
 import type { Statement } from 'better-sqlite3';
 import { StatementCache } from '../../../../codec/statement-cache.ts';

@@ -1,6 +1,7 @@
-// Directories that one side, the disk or the group, has moved and the other has not yet. A plain row below such a directory is stored once,
-// at its old path, and stands for two rows: one without that side at the old path, and one with only that side at the new path. When the other
-// side follows, one statement moves the plain rows. This is only a representation: `Trees` writes the two rows out before either changes.
+// Directories that one side, the disk or the group, has moved and the other has not yet. A plain row below such a
+// directory is stored once, at its old path, and stands for two rows: one without that side at the old path, and one
+// with only that side at the new path. When the other side follows, one statement moves the plain rows. This is only a
+// representation: `Trees` writes the two rows out before either changes.
 
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { emptyRow, isIdentical, type Row } from '../../core/entries.ts';

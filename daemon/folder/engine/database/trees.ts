@@ -1,4 +1,5 @@
-// The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
+// The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes
+// before its children.
 
 import type { Statement } from 'better-sqlite3';
 import { isBelow, parentOf } from '../../../../codec/group-path.ts';
@@ -40,7 +41,9 @@ import { halvesOf, IS_PLAIN, IS_PLAIN_FILE, isPlain, type Side, type Split, Spli
 import { IS_SHARED, Tallies } from './tallies.ts';
 
 const PAGE_ROWS = 1_000;
-/** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
+/**
+ * Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row.
+ */
 const CACHED_ROWS_MAX = 4_096;
 /**
  * The most rows that a lookup returns. A hard-linked or duplicated file may have thousands of rows, and any few of them
@@ -121,7 +124,10 @@ export class Trees implements TreeView {
     });
   }
 
-  /** The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes those that were not. */
+  /**
+   * The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes
+   * those that were not.
+   */
   get arrivals(): Set<string> {
     const query = `SELECT ${PATH} FROM entries WHERE state <> 'synced' AND base IS NULL
       AND (local ->> 0 = 'directory' OR remote ->> 0 IN ('directory', 'bundle'))`;
@@ -254,7 +260,9 @@ export class Trees implements TreeView {
 
   /** Reports whether a change that may still be published has replaced this content. */
   withholds(hash: string): boolean {
-    return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldContentOf(row) === hash);
+    return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some(
+      (row) => withheldContentOf(row) === hash,
+    );
   }
 
   /**
@@ -385,14 +393,23 @@ export class Trees implements TreeView {
     if (heldContentOf(before) !== hash || !this.#contents.isClaimed(hash)) this.#claim(before, row);
   }
 
-  /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
+  /**
+   * Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content
+   * needs no new claim.
+   */
   move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
     const source = this.get(from);
     const target = this.get(to);
     const left = this.#change(source, atSource);
     const arrived = this.#change(target, atTarget);
     const held = heldContentOf(source);
-    if (held !== null && heldContentOf(arrived) === held && heldContentOf(target) === null && this.#contents.isClaimed(held)) return;
+    if (
+      held !== null &&
+      heldContentOf(arrived) === held &&
+      heldContentOf(target) === null &&
+      this.#contents.isClaimed(held)
+    )
+      return;
     this.#claim(target, arrived);
     this.#claim(source, left);
   }

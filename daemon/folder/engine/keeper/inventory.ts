@@ -1,9 +1,9 @@
 // Joins the trackers' listing with a folder's trees and archive into the planner's input.
 
 import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
+import { diskUsageOf } from '../../core/disk-usage.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Content } from '../../core/keeper-plan.ts';
-import { diskUsageOf } from '../../core/disk-usage.ts';
 import type { ListedVersion } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -29,7 +29,9 @@ export interface InventoryDeps {
 
 export interface Inventory {
   readonly items: InventoryItem[];
-  /** Space that `usageOf` does not see: files that are still being hashed, and staged files whose name the disk refuses. */
+  /**
+   * Space that `usageOf` does not see: files that are still being hashed, and staged files whose name the disk refuses.
+   */
   reservedBytes: number;
   /** Selected paths that wait for a version that the listing has a source for. */
   readonly sourced: Set<string>;
@@ -78,7 +80,11 @@ export async function buildInventory(listing: readonly ListedVersion[], deps: In
  * Yields the archived contents that no item stands for: the trackers have forgotten them, or they are current and in
  * the folder too.
  */
-function* leftoversOf(listing: readonly ListedVersion[], items: readonly InventoryItem[], deps: InventoryDeps): Generator<InventoryItem> {
+function* leftoversOf(
+  listing: readonly ListedVersion[],
+  items: readonly InventoryItem[],
+  deps: InventoryDeps,
+): Generator<InventoryItem> {
   const known = new Map(
     listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),
   );

@@ -9,23 +9,23 @@
 import { backoffMs } from '../../../../codec/backoff.ts';
 import { type MtError, toMtError } from '../../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { diskUsageOf, peakDiskUsageOf } from '../../core/disk-usage.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
-import { planKeep, type KeeperPlan } from '../../core/keeper-plan.ts';
+import { type KeeperPlan, planKeep } from '../../core/keeper-plan.ts';
 import type { SharedDisk, Tenant } from '../../core/shared-disk.ts';
-import { hashBytesOf, PAUSE_MS_PER_VERSION, type ListedVersion } from '../../ports/trackers.ts';
+import { hashBytesOf, type ListedVersion, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { isKeeper } from '../../rules/settings.ts';
 import { findLosses } from '../apply/lost-versions.ts';
+import type { Deps } from '../round/deps.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import type { Workspace } from '../workspace/workspace.ts';
-import { type Eviction, Admissions } from './admissions.ts';
+import { Admissions, type Eviction } from './admissions.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
-import { isBlocked, isOutdated, type InventoryItem, buildInventory } from './inventory.ts';
+import { buildInventory, type InventoryItem, isBlocked, isOutdated } from './inventory.ts';
 import type { Shortfall } from './report.ts';
-import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
-import { diskUsageOf, peakDiskUsageOf } from '../../core/disk-usage.ts';
-import type { Deps } from '../round/deps.ts';
 import { PlanScheduler } from './schedule.ts';
+import { deficitOf, freeBytesOf, readStaging, usageOf } from './usage.ts';
 
 /** Without a limit, a change is followed by a plan within this time, or after ROUTINE_PAUSE. */
 const AFTER_CHANGE_MS = 30_000;
@@ -316,7 +316,10 @@ export class Keeper {
     return plan.evict.length + plan.cancel.length + usage.releasedBytes === 0;
   }
 
-  #buildInventory(listing: readonly ListedVersion[], resumable: ReadonlySet<string>): ReturnType<typeof buildInventory> {
+  #buildInventory(
+    listing: readonly ListedVersion[],
+    resumable: ReadonlySet<string>,
+  ): ReturnType<typeof buildInventory> {
     const space = this.#space;
     const { record } = space;
     const nowMs = this.#space.clock.monotonicMs();
@@ -369,7 +372,12 @@ export class Keeper {
   }
 
   /** Makes `fetched` the only downloads, and evicts files of the folder. */
-  async #start(fetched: readonly InventoryItem[], items: readonly InventoryItem[], plan: KeeperPlan<InventoryItem>, staging: string): Promise<void> {
+  async #start(
+    fetched: readonly InventoryItem[],
+    items: readonly InventoryItem[],
+    plan: KeeperPlan<InventoryItem>,
+    staging: string,
+  ): Promise<void> {
     const { space, fetcher } = this.#deps;
     const { trees } = space;
     const inFolder = fetched.filter(({ place }) => place === 'folder');

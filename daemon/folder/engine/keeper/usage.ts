@@ -1,8 +1,8 @@
 // Measures the space that a keeper uses, and the space that its disk has left.
 
 import { decodeManifest } from '../../../../codec/content/manifest.ts';
-import type { Local } from '../../core/entries.ts';
 import { diskUsageOf } from '../../core/disk-usage.ts';
+import type { Local } from '../../core/entries.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -1,8 +1,10 @@
-// The entries that wait for `mt sync --confirm`, because something that happened elsewhere or by accident could otherwise publish them.
+// The entries that wait for `mt sync --confirm`, because something that happened elsewhere or by accident could
+// otherwise publish them.
 //
 //   uncovered   it is a private file that has lost its rule. It stays ignored (private-files.ts)
 //   unapplied   it is new, and a .gitignore above it cannot be applied whole
-//   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an old copy,
+//   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an
+//   old copy,
 //               and lies where a purged bundle was
 //
 // The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
@@ -42,7 +44,8 @@ export class Confirmations {
    * does not clear the mark.
    */
   markOfNew(row: Row): Pick<Marks, 'unapplied'> | null {
-    // Beside an entry of the group it may become a conflict copy, which is new. An edit of a file that the group has deleted is new too.
+    // Beside an entry of the group it may become a conflict copy, which is new. An edit of a file that the group has
+    // deleted is new too.
     if ((row.base && (row.remote || row.marks.unpacked)) || row.marks.unapplied) return null;
     const unapplied = this.#markBeforeRename(row) ?? this.#exclusions.flawAbove(row.path);
     return unapplied && { unapplied };

@@ -3,7 +3,14 @@
 // rename.
 
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isSameFile, type Local, type Marks, type Row, type UnappliedGitignore, withheldStamp } from '../../core/entries.ts';
+import {
+  isSameFile,
+  type Local,
+  type Marks,
+  type Row,
+  type UnappliedGitignore,
+  withheldStamp,
+} from '../../core/entries.ts';
 import type { FolderContext } from '../base/folder-context.ts';
 import { PathRecords } from '../database/path-records.ts';
 

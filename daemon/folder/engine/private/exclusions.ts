@@ -1,4 +1,5 @@
-// What this folder ignores: what its rules and .gitignore files match, and its private files, which a rule has matched before.
+// What this folder ignores: what its rules and .gitignore files match, and its private files, which a rule has matched
+// before.
 
 import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
 import { isBelow, isInsideSymlink, join, leafName, parentOf } from '../../../../codec/group-path.ts';
@@ -12,7 +13,7 @@ import { type ExclusionRecord, INHERITED_MARK } from '../../rules/inheritance.ts
 import type { FolderContext } from '../base/folder-context.ts';
 import { Departures } from './departures.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
-import { coverAt, liftedBy, negatedBy, originOf, type CoverRevision, reviseMark } from './mark.ts';
+import { type CoverRevision, coverAt, liftedBy, negatedBy, originOf, reviseMark } from './mark.ts';
 import { PrivateFiles } from './private-files.ts';
 
 export class Exclusions {
@@ -86,8 +87,9 @@ export class Exclusions {
   }
 
   /**
-   * Lifts .gitignore lines by the changes of the group's rules that were typed on this computer. Call it once the folder has read and
-   * scanned them. @returns whether it must be scanned again.
+   * Lifts .gitignore lines by the changes of the group's rules that were typed on this computer. Call it once the
+   * folder has read and scanned them.
+   * @returns whether it must be scanned again.
    */
   liftTyped(): boolean {
     const { db, trees, isActive } = this.#space;
@@ -176,7 +178,10 @@ export class Exclusions {
     return true;
   }
 
-  /** Reads the directory's .gitignore if it counts and has changed. @returns whether everything below must be scanned again. */
+  /**
+   * Reads the directory's .gitignore if it counts and has changed.
+   * @returns whether everything below must be scanned again.
+   */
   refresh(directory: string): boolean {
     const { gitignores } = this;
     if (!this.usesGitignore) return false;

@@ -1,5 +1,6 @@
-// The .gitignore files that a folder has read. A changed file keeps its former patterns for a while: after a change by the user until the
-// file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
+// The .gitignore files that a folder has read. A changed file keeps its former patterns for a while: after a change by
+// the user until the file is quiet, since an editor may empty it first; after any other change until a scan has found
+// what they covered.
 
 import { isBelow, join, parentOf } from '../../../../codec/group-path.ts';
 import { isErrno, isUnknownError } from '../../../base/system/disk-error.ts';
@@ -83,7 +84,8 @@ export class GitignoreFiles {
 
   /**
    * Reads a directory's file if it has changed. Call it before the scanner updates the file's row.
-   * @param onOwnChange called just before a change by the user takes effect. @returns whether the directory must be scanned again.
+   * @param onOwnChange called just before a change by the user takes effect.
+   * @returns whether the directory must be scanned again.
    */
   refresh(directory: string, onOwnChange: () => void): boolean {
     const path = join(directory, GITIGNORE);
@@ -139,7 +141,10 @@ export class GitignoreFiles {
     this.#store(directory, { stat, patterns });
   }
 
-  /** Forgets the files that are no longer on the disk, at or below a directory. @param isMoving a rename of it is not scanned yet. */
+  /**
+   * Forgets the files that are no longer on the disk, at or below a directory.
+   * @param isMoving a rename of it is not scanned yet.
+   */
   prune(root: string, isMoving: (directory: string) => boolean): void {
     for (const [directory, { former }] of this.records.all) {
       if ((directory !== root && !isBelow(directory, root)) || isMoving(directory)) continue;

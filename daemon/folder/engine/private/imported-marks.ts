@@ -1,5 +1,5 @@
-// Turns path records into private marks: those that another folder has passed on (inherit.ts), and those of releases 0.4.0 and 0.5.0. A
-// schema migration would miss the old records that the daemon keeps for removed folders.
+// Turns path records into private marks: those that another folder has passed on (inherit.ts), and those of releases
+// 0.4.0 and 0.5.0. A schema migration would miss the old records that the daemon keeps for removed folders.
 
 import { join } from '../../../../codec/group-path.ts';
 import type { Local } from '../../core/entries.ts';
@@ -7,7 +7,7 @@ import { INHERITED_MARK } from '../../rules/inheritance.ts';
 import type { FolderDb } from '../database/folder-db.ts';
 import { PathRecords } from '../database/path-records.ts';
 import { coversOfLines } from './look-back.ts';
-import { type Cover, coverAt, type PrivateMark, mergeCovers, transferCover, UNREAD } from './mark.ts';
+import { type Cover, coverAt, mergeCovers, type PrivateMark, transferCover, UNREAD } from './mark.ts';
 import type { DirectoryId, MarkTable } from './mark-table.ts';
 
 /**

@@ -25,7 +25,10 @@ interface Move {
 export class LookBack {
   /** By destination, the renames below which a scan has not finished. */
   readonly moves: PathRecords<readonly Move[]>;
-  /** The rules that were in force since the last full scan, if they used .gitignore files. Every other rule that has gone was lifted. */
+  /**
+   * The rules that were in force since the last full scan, if they used .gitignore files. Every other rule that has
+   * gone was lifted.
+   */
   formerRules: readonly IgnoreRules[] = [];
   readonly #space: FolderContext;
   readonly #gitignores: GitignoreFiles;

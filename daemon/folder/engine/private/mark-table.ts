@@ -1,11 +1,12 @@
-// Stores each private mark under two keys: its path, which survives a copy of the folder, and its name in its directory, which survives any
-// move. The marks are held in memory. `flush` writes them in chunks, because one rule may mark 100,000 files.
+// Stores each private mark under two keys: its path, which survives a copy of the folder, and its name in its
+// directory, which survives any move. The marks are held in memory. `flush` writes them in chunks, because one rule may
+// mark 100,000 files.
 
 import { isBelow, join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { getOrInsert } from '../../../../codec/maps.ts';
 import { NO_BIRTH } from '../../core/entries.ts';
 import type { FolderDb } from '../database/folder-db.ts';
-import { isSameMark, type PrivateMark, mergeCovers } from './mark.ts';
+import { isSameMark, mergeCovers, type PrivateMark } from './mark.ts';
 
 const CHUNK_MARKS = 500;
 /**

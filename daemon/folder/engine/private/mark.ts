@@ -6,7 +6,10 @@ import type { IgnoreRules, RuleMatch } from '../../rules/ignore.ts';
 import { Matcher } from '../../rules/matcher.ts';
 
 export interface Cover extends RuleMatch {
-  /** The origin, which is the last path that the rule matched, is in this directory. So all `*.o` there have equal covers. */
+  /**
+   * The origin, which is the last path that the rule matched, is in this directory. So all `*.o` there have equal
+   * covers.
+   */
   readonly parent: string;
   /** The origin's name, if that differs from the marked entry's. */
   readonly name?: string;
@@ -29,8 +32,8 @@ export interface PrivateMark {
 export const UNREAD = '.';
 
 /**
- * A mark whose name has this prefix records that the entry was seen inside a marked directory. It ignores nothing, because the user may
- * release the directory by renaming it. No name that can sync has the prefix.
+ * A mark whose name has this prefix records that the entry was seen inside a marked directory. It ignores nothing,
+ * because the user may release the directory by renaming it. No name that can sync has the prefix.
  */
 export const SEEN = '\u0001';
 

@@ -24,14 +24,14 @@ import { importMarks } from './imported-marks.ts';
 import { LookBack } from './look-back.ts';
 import {
   type Cover,
+  type CoverRevision,
   coverAt,
   coversFor,
   coversInside,
   liftedBy,
-  type PrivateMark,
   mergeCovers,
   originOf,
-  type CoverRevision,
+  type PrivateMark,
   reviseMark,
   SEEN,
   transferCover,
@@ -148,7 +148,10 @@ export class PrivateFiles {
       this.#waitingEntries.set(stat.inode, entry);
   }
 
-  /** Records an entry that the group lacks, if a .gitignore line covers a directory above it. The entry may be absent when the line goes. */
+  /**
+   * Records an entry that the group lacks, if a .gitignore line covers a directory above it. The entry may be absent
+   * when the line goes.
+   */
   onSeenInside(path: string, isDirectory: boolean): void {
     if (!this.#space.db.progress.hasUsedGitignore || fixedRuleOf(path)) return;
     const seen = join(parentOf(path), SEEN + leafName(path));

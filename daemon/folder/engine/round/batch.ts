@@ -5,10 +5,10 @@ import { parentOf } from '../../../../codec/group-path.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
 import {
-  isUnchangedBundlePart,
   isDelayedEviction,
   isLostCopy,
   isSame,
+  isUnchangedBundlePart,
   isUnpacking,
   lastingMarks,
   mayBeLostCopy,
@@ -26,9 +26,9 @@ import { noteSucceededBundles } from '../bundles/successors.ts';
 import { UnscannableEntries } from '../scan/strays.ts';
 import { isFormerDirectory, markOfFormer } from '../workspace/former-directories.ts';
 import { noteIfReplaced } from '../workspace/replacements.ts';
+import type { Deps } from './deps.ts';
 import type { Stepper } from './directory-moves.ts';
 import { checkOldCopies } from './old-copies.ts';
-import type { Deps } from './deps.ts';
 
 /** A row needs at most a step for each missing ancestor, and a few of its own. */
 const STEPS_PER_ROW_MAX = 80;
@@ -48,7 +48,10 @@ export async function runBatch(deps: Deps, removals: boolean): Promise<string[]>
   return await new Batch(deps, removals).run();
 }
 
-/** Records the feed's echo of a commit. It changes nothing on the disk, so it needs no checkpoint first. A row with another step stays dirty. */
+/**
+ * Records the feed's echo of a commit. It changes nothing on the disk, so it needs no checkpoint first. A row with
+ * another step stays dirty.
+ */
 export function recordEcho(deps: Deps, paths: readonly string[]): void {
   new Batch(deps, false).recordEcho(paths);
 }
@@ -59,12 +62,21 @@ class Batch {
   readonly #unverified: Row[] = [];
   /** Files that are published unless their content was purged. */
   readonly #suspects: Row[] = [];
-  /** The files of a bundle that this batch unpacks, wherever they are now. They come next and end the commit, or the group could lack them meanwhile. */
+  /**
+   * The files of a bundle that this batch unpacks, wherever they are now. They come next and end the commit, or the
+   * group could lack them meanwhile.
+   */
   #followers: string[] | null = null;
   readonly #strays: UnscannableEntries;
-  /** A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it would lack that file. */
+  /**
+   * A file of a bundle that is being unpacked has changed since its scan. The commit waits for the next scan, or it
+   * would lack that file.
+   */
   #hasStalePart = false;
-  /** A rename of the user's is overruled, which ends the batch. Once the directory has the group's name, only its stored mark shows that. */
+  /**
+   * A rename of the user's is overruled, which ends the batch. Once the directory has the group's name, only its stored
+   * mark shows that.
+   */
   #needsCheckpoint = false;
 
   constructor(deps: Deps, removals: boolean) {
@@ -136,7 +148,8 @@ class Batch {
    */
   #awaitsScan(row: Row): boolean {
     const { fullScan, trees } = this.#deps.space;
-    // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its turn comes.
+    // Hurrying each directory of a new folder would read all of them in one step. The scanner wakes the row when its
+    // turn comes.
     if (fullScan.isOfNewFolder && !row.base && !row.remote && fullScan.isUnread(row.path)) {
       trees.update(row.path, { state: 'unsettled' });
       return true;

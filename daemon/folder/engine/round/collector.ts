@@ -1,4 +1,5 @@
-// Applies the retention policy to the whole archive: gathers the facts about each file, and hands those with a reason to the evictor.
+// Applies the retention policy to the whole archive: gathers the facts about each file, and hands those with a reason
+// to the evictor.
 
 import type { Lifetime } from '../../../../codec/thinning.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
@@ -37,7 +38,9 @@ export async function collectArchive(deps: Deps): Promise<void> {
   }
   // A keeper's planner decides about the versions that the trackers know, and about its quota.
   const own = quota
-    ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.disposition === 'evicted'))
+    ? all.filter(
+        ({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.disposition === 'evicted'),
+      )
     : all;
   const { lostInArchive } = space.db.progress;
   const judged = own
@@ -50,7 +53,10 @@ export async function collectArchive(deps: Deps): Promise<void> {
   budget.onCollected(![...over].some(isBeingHashed));
 }
 
-/** Announces what an earlier installation has archived, so that it can be restored. A content that the trackers do not know may be private. */
+/**
+ * Announces what an earlier installation has archived, so that it can be restored. A content that the trackers do not
+ * know may be private.
+ */
 function claimRecovered({ space: { contents } }: Deps, all: readonly Candidate[]): void {
   for (const { file, retiredAtMs } of all) {
     const hash = file.local.content;
@@ -90,10 +96,7 @@ async function readCandidates({ space, archive }: Deps): Promise<Candidate[]> {
  * Deletes duplicates from the archive. Of several files with one content, the one that stays inherits the longest
  * protection.
  */
-async function withoutDuplicates(
-  { space, archive, destroyer }: Deps,
-  all: readonly Candidate[],
-): Promise<Candidate[]> {
+async function withoutDuplicates({ space, archive, destroyer }: Deps, all: readonly Candidate[]): Promise<Candidate[]> {
   const { inUse, archived, clock } = space;
   const left: Candidate[] = [];
   inUse.reset();

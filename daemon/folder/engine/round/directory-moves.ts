@@ -1,6 +1,6 @@
-// Makes the moves of whole directories before any other step. A step at a directory's old or new path would otherwise create that path, and
-// the directory would end as two. This file only decides the order: the reconciler decides each step, and a directory that cannot move now
-// is reconciled like any other row.
+// Makes the moves of whole directories before any other step. A step at a directory's old or new path would otherwise
+// create that path, and the directory would end as two. This file only decides the order: the reconciler decides each
+// step, and a directory that cannot move now is reconciled like any other row.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
@@ -101,7 +101,8 @@ export class DirectoryMoves {
     const step = reconcile(row, trees, policy);
     if (step.op === 'rest' && step.state === 'moving') return 'later';
     if (step.op !== 'move' && step.op !== 'rebase') return 'none';
-    // The guard may be waiting for the entries that are missing in a new directory of the old name. They are part of this move.
+    // The guard may be waiting for the entries that are missing in a new directory of the old name. They are part of
+    // this move.
     if (trees.get(step.from).local) this.#guard.invalidate();
     return this.#step(row, stepper);
   }

@@ -50,7 +50,8 @@ export async function readFeed(space: Workspace): Promise<void> {
     if (ownMove && !isMoveTaken) await forgetRemote(space, ownMove.to);
     delete db.progress.ownMove;
     if (move && !isMoveTaken) continue;
-    // A purge that this page brings counts as later than the loss. The trackers go by its time, and their clock may have gone back.
+    // A purge that this page brings counts as later than the loss. The trackers go by its time, and their clock may
+    // have gone back.
     if (isForgotten) delete db.progress.isPurgedSinceLoss;
     if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
     if (isForgotten) await distrustGroup(space, isOtherLog);

@@ -1,5 +1,5 @@
-// The guard against mass changes: it reviews the pending changes before each batch, and stops publishing once too many of them delete or
-// overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
+// The guard against mass changes: it reviews the pending changes before each batch, and stops publishing once too many
+// of them delete or overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
 
 import {
   GUARD_FILES_MIN,
@@ -11,12 +11,12 @@ import { hasContent, mtimeMsOf, type Row } from '../../core/entries.ts';
 import {
   classifyForGuard,
   confirmationOf,
-  isDestructive,
-  isAddition,
-  isMassChange,
-  undoFieldsOf,
   type GuardVerdict,
   guardVerdictOf,
+  isAddition,
+  isDestructive,
+  isMassChange,
+  undoFieldsOf,
 } from '../../core/guard.ts';
 import { isUnsettled, localMove, successorsOf } from '../../core/moves.ts';
 import type { RowState } from '../../core/states.ts';
@@ -245,7 +245,8 @@ export class Guard {
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();
     await this.#forEach(trees.changedHere(), (row) => {
-      let kind = !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
+      let kind =
+        !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
       if (kind === 'pending' && !row.local) kind = offset(row);
       if (kind) tally[kind] += weight;
       if (kind && this.#recent.has(row.path)) tally.published -= weight;

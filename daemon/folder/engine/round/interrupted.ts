@@ -1,5 +1,5 @@
-// Finds the removals that a crashed run may have made without recording them. The group can bring such an entry back unchanged, by a move,
-// and its absence would then be published as the user's deletion.
+// Finds the removals that a crashed run may have made without recording them. The group can bring such an entry back
+// unchanged, by a move, and its absence would then be published as the user's deletion.
 
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';

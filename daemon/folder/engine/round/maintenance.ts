@@ -1,11 +1,14 @@
-// The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
-// the engine's rounds.
+// The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It
+// runs before and after the engine's rounds.
 
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../../codec/time.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import type { Loop } from './loop.ts';
 
-/** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
+/**
+ * Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small
+ * share of the time.
+ */
 const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;
 const RETRY_MS_PER_ROW = 2;
 /**
@@ -148,7 +151,8 @@ export class Maintenance {
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;
-    // A collection stays due until the folder is settled. Postponed, it would meet the retried downloads of every later tick.
+    // A collection stays due until the folder is settled. Postponed, it would meet the retried downloads of every later
+    // tick.
     if (hasMore || !isOnline || !loop.isSettled || nowMs < this.#collectAtMs) return hasMore;
     const isCollected = await loop.collectArchive();
     this.#collectCostMs = this.#space.clock.monotonicMs() - nowMs;

@@ -1,5 +1,5 @@
-// Paces the trackers' notifications of new revisions. While they come faster than the folder applies them, it reads the feed twice a
-// second, because a round for 50 files costs little more than a round for one. It only delays.
+// Paces the trackers' notifications of new revisions. While they come faster than the folder applies them, it reads the
+// feed twice a second, because a round for 50 files costs little more than a round for one. It only delays.
 
 import type { Clock } from '../../ports/clock.ts';
 

@@ -81,7 +81,10 @@ async function partlyPurged(
   return found;
 }
 
-/** Archives these files of an archived bundle by themselves. @returns false if that has failed, so that the bundle must stay for now. */
+/**
+ * Archives these files of an archived bundle by themselves.
+ * @returns false if that has failed, so that the bundle must stay for now.
+ */
 function keepMembers({ space, archive }: Deps, bundle: ArchivedFile, members: readonly BundleMember[]): boolean {
   try {
     for (const [inner, , hash] of members)

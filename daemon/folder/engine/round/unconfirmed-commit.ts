@@ -22,7 +22,8 @@ export function inferOutcome(space: Workspace): void {
     } else if (effect.base) {
       noteDirectory(space, row.path, effect.base.local);
     } else if (row.base?.local.kind === 'bundle' && !row.local && hasLeftGroup(row)) {
-      // Taken for another member's, the removal would archive the files under the name to which the user has moved them.
+      // Taken for another member's, the removal would archive the files under the name to which the user has moved
+      // them.
       trees.update(row.path, { base: unconfirmedBase(row.base), state: 'dirty' });
     }
     for (const { path, local } of effect.parents ?? []) noteDirectory(space, path, local);

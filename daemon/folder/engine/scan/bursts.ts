@@ -1,5 +1,5 @@
-// Decides when a watcher's events are scanned. The longer a burst of events lasts, the more of them one scan takes, so that `rm -r` is seen
-// as a few missing directories instead of file by file. It only delays.
+// Decides when a watcher's events are scanned. The longer a burst of events lasts, the more of them one scan takes, so
+// that `rm -r` is seen as a few missing directories instead of file by file. It only delays.
 
 import { DEBOUNCE_MS, LONE_MS } from '../base/debounce.ts';
 

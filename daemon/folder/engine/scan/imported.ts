@@ -1,4 +1,5 @@
-// Entries that import.ts took over from single shares. Those recorded no ctime, so the first scan compares inode, size and mtime, once.
+// Entries that import.ts took over from single shares. Those recorded no ctime, so the first scan compares inode, size
+// and mtime, once.
 import { decodeTree } from '../../../../codec/content/tree.ts';
 import { SYSTEM_FILES } from '../../../storage/disk/tree/system-files.ts';
 import { readTreeIndex } from '../../../storage/disk/tree/tree-index.ts';

@@ -1,5 +1,6 @@
-// Decides which change may skip the rest of its debounce when it is the folder's only one: a finished save of a small synced file, or a
-// new small document. Any other new file waits, because it may be a temporary one, or its ignore rule may be about to follow.
+// Decides which change may skip the rest of its debounce when it is the folder's only one: a finished save of a small
+// synced file, or a new small document. Any other new file waits, because it may be a temporary one, or its ignore rule
+// may be about to follow.
 
 import { leafName, parentOf } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';

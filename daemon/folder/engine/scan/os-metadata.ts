@@ -1,4 +1,5 @@
-// Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only that directory.
+// Deletes what file managers have left in a directory that is being removed, such as `.DS_Store`. It describes only
+// that directory.
 
 import { leafName } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../base/system/disk-error.ts';

@@ -1,5 +1,6 @@
-// Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and marks the rows that
-// changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
+// Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and
+// marks the rows that changed dirty. A request for the whole folder is served in steps, one for each round. It changes
+// nothing on the disk and publishes nothing.
 
 import { join, leafName, parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
@@ -203,7 +204,8 @@ export class Scanner {
   async #scanPath(path: string, isDeep: boolean): Promise<void> {
     const { trees } = this.#space;
     const parent = parentOf(path);
-    // Such an ancestor is scanned instead, once for all paths below it. If it has become a directory, all its entries are read.
+    // Such an ancestor is scanned instead, once for all paths below it. If it has become a directory, all its entries
+    // are read.
     const above = ancestorsOf(path, trees).find(({ local }) => local?.kind !== 'directory');
     if (above) {
       this.debounce.forget(path);
@@ -297,7 +299,11 @@ export class Scanner {
     return true;
   }
 
-  /** Observes one path. @param spelling undefined: the directory has no such name. @returns whether its entries are to be scanned. */
+  /**
+   * Observes one path.
+   * @param spelling undefined: the directory has no such name.
+   * @returns whether its entries are to be scanned.
+   */
   #visit(row: Row, spelling: string | undefined, isDeep: boolean): boolean {
     const space = this.#space;
     this.#visitCount++;
@@ -329,7 +335,8 @@ export class Scanner {
     space.trees.split({ from: source.path, to: row.path, side: 'local', revision: 0 });
     space.disk.unwatch(space.diskPath(source.path), true);
     this.#visit(source, undefined, false);
-    // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its marks later.
+    // The other entries get rows too, or the scan would miss the plain rows below one that has gone. A base brings its
+    // marks later.
     for (const below of space.trees.irregularBelow(source.path)) {
       const { path, base, local, marks } = below;
       const arrived = row.path + path.slice(source.path.length);

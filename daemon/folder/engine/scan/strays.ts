@@ -1,5 +1,5 @@
-// Finds entries that were renamed to a place that the scanner cannot describe: a name that the group refuses, or anything below one. Their
-// old names must not be removed from the group.
+// Finds entries that were renamed to a place that the scanner cannot describe: a name that the group refuses, or
+// anything below one. Their old names must not be removed from the group.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { orNull } from '../../../../codec/or-null.ts';
@@ -12,7 +12,10 @@ export class UnscannableEntries {
   readonly #space: Workspace;
   /** The stats of those entries, by inode and, where inodes may change, by birth time. Read when it is first needed. */
   #stats: Map<string, Stat[]> | null = null;
-  /** One of those places has left its path since the scan, or cannot be reached, so any missing entry may have gone with it. */
+  /**
+   * One of those places has left its path since the scan, or cannot be reached, so any missing entry may have gone with
+   * it.
+   */
   #hasMoved = false;
 
   constructor(space: Workspace) {

@@ -7,7 +7,9 @@ import type { Workspace } from '../workspace/workspace.ts';
 
 /** Browsers reserve a download's name with an empty file, and write under a name with one of these endings. */
 const DOWNLOAD_ENDINGS = ['.part', '.crdownload'];
-/** rsync writes to `.NAME.XXXXXX`, with six random letters and digits. A word, as in `.env.sample`, is no such ending. */
+/**
+ * rsync writes to `.NAME.XXXXXX`, with six random letters and digits. A word, as in `.env.sample`, is no such ending.
+ */
 const RSYNC_NAME = /^\..+\.(?![a-z]{6})[A-Za-z0-9]{6}$/s;
 
 /**

@@ -37,7 +37,8 @@ export class Flushes {
     this.onChange();
     if (isFileContent) this.#files.add(diskPath);
     this.#directories.add(parentOf(diskPath));
-    // An ancestor may be as new as the entry. A synced one was flushed for its own base, and the archive with the marker.
+    // An ancestor may be as new as the entry. A synced one was flushed for its own base, and the archive with the
+    // marker.
     for (let path = parentOf(diskPath); path !== '' && path !== this.#archiveDirectory; path = parentOf(path)) {
       const parent = parentOf(path);
       if (!this.#directories.has(parent) && !isPlain(this.#space.trees.get(path))) this.#directories.add(parent);

@@ -12,7 +12,8 @@ import type { Workspace } from './workspace.ts';
 /** Reports whether the disk still has a directory that the group has replaced by another one. */
 function isSucceeded({ base, local, remote, marks }: Row): boolean {
   if (local?.kind !== 'directory' || remote?.kind !== 'directory' || base?.remote.kind !== 'directory') return false;
-  // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with that folder's commit.
+  // These bases have no id, but their directories had one. The group's directory is this folder's own if it began with
+  // that folder's commit.
   if (base.remote.id === 0) return Boolean(marks.outdated || marks.revived) && base.remote.began !== remote.began;
   return base.remote.id !== remote.id;
 }

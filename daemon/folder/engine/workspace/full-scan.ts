@@ -1,5 +1,6 @@
-// The progress of a scan of the whole folder, which may take many rounds. The scanner reads the directories; core/during-scan.ts decides
-// which rows are reconciled meanwhile. Nothing of it is stored: a restart begins another scan.
+// The progress of a scan of the whole folder, which may take many rounds. The scanner reads the directories;
+// core/during-scan.ts decides which rows are reconciled meanwhile. Nothing of it is stored: a restart begins another
+// scan.
 
 import { parentOf } from '../../../../codec/group-path.ts';
 

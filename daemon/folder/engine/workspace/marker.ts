@@ -1,5 +1,6 @@
-// The marker proves that a directory is the one that the base describes. It is a file named after the folder's id, and holds a generation
-// that rises with every change of the base. An unmounted disk has no marker, and a restored backup has an old one.
+// The marker proves that a directory is the one that the base describes. It is a file named after the folder's id, and
+// holds a generation that rises with every change of the base. An unmounted disk has no marker, and a restored backup
+// has an old one.
 
 import { type Disk, errnoOf, RootChanged } from '../../ports/disk.ts';
 import { markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';

@@ -42,12 +42,16 @@ function overwrittenBy({ db, trees }: Workspace, row: Row): Row[] {
  */
 export function noteReplacedAbove(space: Workspace, row: Row, step: PublishStep): void {
   for (const level of [...ancestorsOf(row.path, space.trees), row]) noteIfReplaced(space, level);
-  // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would follow it.
+  // Without birth times, a new directory that got a removed one's inode looks like its rename, and a live link would
+  // follow it.
   const isDoubtful = step.op === 'move' && row.local!.kind === 'directory' && row.local!.ctime === NO_BIRTH;
   if (isDoubtful) note(space, space.trees.get(step.from).remote!.id);
 }
 
-/** Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links stay. */
+/**
+ * Reports these entries as replaced with one commit. If that is refused, nothing has entered them, and their links
+ * stay.
+ */
 export async function reportingReplaced(
   space: Workspace,
   ids: readonly number[],

@@ -94,7 +94,8 @@ export class TicketBearers {
       const standing = standings[at];
       if (standing === 'valid') this.#revocations.lift({ userId, fingerprint, groupId });
       else if (standing === 'left') this.#cut({ userId, fingerprint: null, groupId });
-      else if (standing !== undefined) this.#cut({ userId, fingerprint, groupId: null }); // including values of newer trackers
+      // including values of newer trackers
+      else if (standing !== undefined) this.#cut({ userId, fingerprint, groupId: null });
     }
     return standings[0] ?? null;
   }

@@ -1,7 +1,7 @@
 // Validates a ticket: the cluster's signature, the content and daemon that it names, and that it is not revoked.
 
 import type { KeyObject } from 'node:crypto';
-import { type Grant, verifyBatchTicket, verifyTicket, type Ticket } from '../../../../codec/auth/ticket.ts';
+import { type Grant, type Ticket, verifyBatchTicket, verifyTicket } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { FileRef } from '../../../../codec/ids.ts';
 import { contentsDigest } from '../../../../codec/tracker/batch.ts';
@@ -78,7 +78,8 @@ export class TicketCheck {
   closeIfExpired(connection: PeerConnection, groupId: string): void {
     const { ticket } = connection;
     if (!ticket) return;
-    if (this.#identity.nowMs() > ticket.expiresAtMs) connection.close(new MtError('FORBIDDEN', 'The ticket has expired'));
+    if (this.#identity.nowMs() > ticket.expiresAtMs)
+      connection.close(new MtError('FORBIDDEN', 'The ticket has expired'));
     else if (this.#isOutdated(groupId, ticket.epoch))
       connection.close(new MtError('FORBIDDEN', 'The ticket is of an older epoch of the group'));
   }

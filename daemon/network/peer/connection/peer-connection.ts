@@ -17,7 +17,7 @@ import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { ConnectionRole } from '../../../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
 import { type ExtensionMessage, notificationFrame, toExtensionMessage, toMessage } from './peer-messages.ts';
-import type { SocketReader, PauseReason } from './socket-reader.ts';
+import type { PauseReason, SocketReader } from './socket-reader.ts';
 import { SocketWriter } from './socket-writer.ts';
 import { StripedWriter } from './striped-writer.ts';
 
@@ -246,7 +246,9 @@ export class PeerConnection {
     this.#sockets.push(socket);
     if (socketReader) this.#socketReaders.push(socketReader);
     else
-      this.#stripedWriter.add(new SocketWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
+      this.#stripedWriter.add(
+        new SocketWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))),
+      );
     this.onJoined?.();
   }
 

@@ -53,7 +53,8 @@ export class SocketReader {
     this.#handlers = handlers;
     this.#reader = new FrameReader({
       payloadMax: (type) => (this.connection ? this.connection.payloadMax(type) : handlers.payloadMax(type)),
-      onFrame: (type, payload) => (this.connection ? this.connection.onFrame(type, payload) : handlers.onFrame(type, payload)),
+      onFrame: (type, payload) =>
+        this.connection ? this.connection.onFrame(type, payload) : handlers.onFrame(type, payload),
       onBlock: (header) => {
         // A limit that was set while the connection was idle applies to this frame already.
         this.#isLimited = this.connection?.owner?.isContentLimited === true;

@@ -1,5 +1,5 @@
-// The head start of direct connections over a relay. Each large file has its own connection, so a peer that has just needed the relay
-// gets it at once for the next files.
+// The head start of direct connections over a relay. Each large file has its own connection, so a peer that has just
+// needed the relay gets it at once for the next files.
 
 /** The delay before a relay is tried: a round trip or two, and one retransmission. */
 export const HEAD_START_MS = 1_500;

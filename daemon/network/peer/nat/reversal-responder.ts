@@ -1,6 +1,6 @@
-// The responding side of connection reversal (reversal-requester.ts): a peer cannot reach this daemon, so this daemon dials it. It
-// dials only ticket bearers, only at addresses that the trackers observed, and at a limited rate, so that it cannot be
-// used as a port scanner.
+// The responding side of connection reversal (reversal-requester.ts): a peer cannot reach this daemon, so this daemon
+// dials it. It dials only ticket bearers, only at addresses that the trackers observed, and at a limited rate, so that
+// it cannot be used as a port scanner.
 
 import type { KeyObject } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -106,7 +106,9 @@ export class ReversalResponder {
     return connectViaRelay(meeting, this.#options.trackers, this.#options.key, signal);
   }
 
-  /** Runs the TLS handshake and verifies the caller's key. A gateway has many keys, and chooses one by the server name. */
+  /**
+   * Runs the TLS handshake and verifies the caller's key. A gateway has many keys, and chooses one by the server name.
+   */
   #secure(raw: Duplex, { call, fingerprint }: PeerCall, signal: AbortSignal): Promise<TLSSocket> {
     return new Promise((resolve, reject) => {
       const socket = tlsConnect({

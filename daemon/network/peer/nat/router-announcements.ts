@@ -1,4 +1,5 @@
-// Listens for the announcement that a NAT-PMP router multicasts after it has restarted or got another address (RFC 6886 §3.2.1).
+// Listens for the announcement that a NAT-PMP router multicasts after it has restarted or got another address (RFC 6886
+// §3.2.1).
 //
 //   0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
 import { createSocket } from 'node:dgram';

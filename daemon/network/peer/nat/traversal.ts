@@ -6,7 +6,7 @@ import type { KeyObject } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { signRelayChallenge, RELAY_SELECTOR, readRelayFrame, writeRelayFrame } from '../../../../codec/auth/relay.ts';
+import { RELAY_SELECTOR, readRelayFrame, signRelayChallenge, writeRelayFrame } from '../../../../codec/auth/relay.ts';
 import { type Address, plainHost } from '../../../../codec/ids.ts';
 import type { RelayMeeting } from '../../../../codec/tracker/reach.ts';
 import { isTunnelled } from '../../../../codec/tracker/tunnelled.ts';

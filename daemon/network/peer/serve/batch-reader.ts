@@ -1,5 +1,6 @@
-// Reads the files of one batch into its record stream (codec/tracker/batch.ts). It uses synchronous system calls, because a trip through the thread
-// pool costs more than reading a small file, and returns to the event loop after each time slice.
+// Reads the files of one batch into its record stream (codec/tracker/batch.ts). It uses synchronous system calls,
+// because a trip through the thread pool costs more than reading a small file, and returns to the event loop after each
+// time slice.
 
 import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } from 'node:fs';
 import { isMtError } from '../../../../codec/errors.ts';

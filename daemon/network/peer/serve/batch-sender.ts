@@ -27,7 +27,9 @@ export class BatchSender {
   /** Adds a batch, and sends it once admitted. @param admit checks the ticket. Its error closes the connection. */
   add(number: number, admit: () => Promise<BatchReader>): void {
     if (this.#batches.has(number) || this.#batches.size >= BATCHES_PER_CONNECTION_MAX) {
-      return this.#connection.fail(new MtError('PROTOCOL', `batch: expected at most ${BATCHES_PER_CONNECTION_MAX}, each number once`));
+      return this.#connection.fail(
+        new MtError('PROTOCOL', `batch: expected at most ${BATCHES_PER_CONNECTION_MAX}, each number once`),
+      );
     }
     const batch: { reader: BatchReader | null } = { reader: null };
     this.#batches.set(number, batch);

@@ -9,8 +9,8 @@ import type { PieceMessage } from '../../../pieces/messages.ts';
 import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { TicketBearers } from '../auth/ticket-bearers.ts';
 import type { TicketCheck } from '../auth/ticket-check.ts';
-import type { ExtensionMessage } from '../connection/peer-messages.ts';
 import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
+import type { ExtensionMessage } from '../connection/peer-messages.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { BatchReader } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
@@ -45,7 +45,8 @@ export class GroupConnections implements ConnectionOwner {
 
   /** Closes a group's connections, or with null those of all groups. */
   close(groupId: string | null, error: MtError): void {
-    for (const [connection, group] of this.entries()) if (groupId === null || groupId === group) connection.close(error);
+    for (const [connection, group] of this.entries())
+      if (groupId === null || groupId === group) connection.close(error);
   }
 
   onExtension(connection: PeerConnection, detail: ExtensionMessage): void {
@@ -67,7 +68,10 @@ export class GroupConnections implements ConnectionOwner {
   ): Promise<BatchReader> {
     const indexes = Bitfield.fromBytes(wanted, hashes.length / HASH_SIZE);
     if (!indexes?.count) throw new MtError('PROTOCOL', 'batch: expected one bit for each hash, at least one set');
-    await this.#accept(connection, this.#deps.tickets.verifyBatch(ticket, { groupId, fingerprint: connection.fingerprint, hashes }));
+    await this.#accept(
+      connection,
+      this.#deps.tickets.verifyBatch(ticket, { groupId, fingerprint: connection.fingerprint, hashes }),
+    );
     const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
     return new BatchReader(this.#deps.copies, groupId, chosen);
   }

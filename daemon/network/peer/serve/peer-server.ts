@@ -18,15 +18,15 @@ import { pieceIoFor } from '../../../storage/disk/piece-io.ts';
 import { compareShare } from '../../../storage/disk/tree/tree-index.ts';
 import type { HashedFile } from '../../../storage/local-content/holder.ts';
 import type { PeerPorts } from '../../flow/ports.ts';
-import { revocationApplies, type Revocation } from '../auth/revocations.ts';
+import { type Revocation, revocationApplies } from '../auth/revocations.ts';
 import { TicketBearers } from '../auth/ticket-bearers.ts';
 import { TicketCheck } from '../auth/ticket-check.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
-import type { AdmittedPeer, AdmissionGate } from '../listener.ts';
+import type { AdmissionGate, AdmittedPeer } from '../listener.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
 import { Swarm } from '../swarm/swarm.ts';
-import { ProofResponder } from './proof-responder.ts';
 import { GroupConnections } from './group-connections.ts';
+import { ProofResponder } from './proof-responder.ts';
 
 const WATCH_MS = 1_000;
 /** An unused share is closed after this many consecutive checks. */
@@ -104,7 +104,9 @@ export class PeerServer implements AdmissionGate {
 
   #admitToGroup(ticket: Ticket): AdmittedPeer {
     const enter = (connection: PeerConnection) =>
-      this.#tickets.isVoid(ticket) ? connection.close(NO_LONGER_VALID) : this.#groupConnections.add(connection, ticket.group_id);
+      this.#tickets.isVoid(ticket)
+        ? connection.close(NO_LONGER_VALID)
+        : this.#groupConnections.add(connection, ticket.group_id);
     return { ticket, attributes: null, isOnlyReceiver: false, enter };
   }
 
@@ -151,7 +153,9 @@ export class PeerServer implements AdmissionGate {
     this.#tickets.revoke(revocation);
     const isMeant = ({ userId, fingerprint }: PeerConnection, groupId: string) =>
       revocationApplies(revocation, { userId, fingerprint, groupId });
-    const served = this.#all().flatMap(({ swarm, groupId }) => allConnections(swarm).map((connection) => [connection, groupId] as const));
+    const served = this.#all().flatMap(({ swarm, groupId }) =>
+      allConnections(swarm).map((connection) => [connection, groupId] as const),
+    );
     for (const [connection, groupId] of [...served, ...this.#groupConnections.entries()])
       if (isMeant(connection, groupId)) connection.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
   }
@@ -265,7 +269,8 @@ export class PeerServer implements AdmissionGate {
     const tookMs = performance.now() - beganMs;
     served.checkAtMs = beganMs + tookMs / CHECK_TIME_FRACTION;
     if (!this.#isServed(served)) return;
-    // A folder renames and releases files without notice. The descriptor follows a rename, and the next check uses the new path.
+    // A folder renames and releases files without notice. The descriptor follows a rename, and the next check uses the
+    // new path.
     const current = this.#ports.copies.current(served, 'peer', content);
     if (current && (found === 'intact' || current.path !== content.path)) {
       served.content = current;

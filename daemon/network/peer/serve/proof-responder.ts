@@ -5,8 +5,8 @@ import { MtError } from '../../../../codec/errors.ts';
 import { hexOf } from '../../../base/system/hex.ts';
 import type { LocalCopies } from '../../../storage/local-content/copies.ts';
 import type { CopyClaim } from '../../../storage/local-content/holder.ts';
-import type { ExtensionMessage } from '../connection/peer-messages.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
+import type { ExtensionMessage } from '../connection/peer-messages.ts';
 
 /** Copies that are checked in one turn of the event loop. */
 const SLICE_COPIES = 100;
@@ -24,7 +24,11 @@ export class ProofResponder {
    * Checks the requested copies and sends the results. The connection's ticket has shown that its peer is a member of
    * the group.
    */
-  respond(connection: PeerConnection, groupId: string, { piece, copies }: Extract<ExtensionMessage, { type: 'confirm' }>): void {
+  respond(
+    connection: PeerConnection,
+    groupId: string,
+    { piece, copies }: Extract<ExtensionMessage, { type: 'confirm' }>,
+  ): void {
     if (this.#busy.has(connection)) return connection.fail(new MtError('PROTOCOL', 'confirm: expected one at a time'));
     this.#busy.add(connection);
     this.#check(

@@ -4,8 +4,8 @@ import { LRUCache } from 'lru-cache';
 import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../../codec/content/chunk-signatures.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { ExtensionMessage, PieceRanges } from '../connection/peer-messages.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
+import type { ExtensionMessage, PieceRanges } from '../connection/peer-messages.ts';
 
 /** Queued requests per peer. Our own client sends fewer at once. */
 export const DELTA_REQUESTS_MAX = 64;
@@ -36,7 +36,8 @@ export class DeltaServer {
 
   #describe(connection: PeerConnection, piece: number): void {
     const requested = this.#waiting.get(connection) ?? [];
-    if (requested.length >= DELTA_REQUESTS_MAX) return connection.fail(new MtError('PROTOCOL', 'describe: too many questions at once'));
+    if (requested.length >= DELTA_REQUESTS_MAX)
+      return connection.fail(new MtError('PROTOCOL', 'describe: too many questions at once'));
     requested.push(piece);
     this.#waiting.set(connection, requested);
     if (!this.#isWorking) void this.#work();

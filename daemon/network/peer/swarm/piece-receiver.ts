@@ -1,7 +1,7 @@
 // The receive path of one swarm, from socket through hash to disk. Pieces that fit a slot are assembled in memory and
 // written once their hash matches. Larger ones are written block by block and hashed from the file. The policy decides
-// which blocks are wanted (`wants`). A piece that comes in one frame gets a slot of its own, so that its sender cannot overwrite the
-// blocks of another source, who would be blamed.
+// which blocks are wanted (`wants`). A piece that comes in one frame gets a slot of its own, so that its sender cannot
+// overwrite the blocks of another source, who would be blamed.
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../../codec/limits.ts';
 import type { BlockClaim, TransferEvent } from '../../../pieces/types.ts';
@@ -11,12 +11,12 @@ import type { PieceJobResult } from '../../../storage/disk/piece-jobs.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../../storage/disk/slots.ts';
 import type { WholeHash } from '../../../storage/disk/whole-hash.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { SocketReader } from '../connection/socket-reader.ts';
 import type { PeerConnection } from '../connection/peer-connection.ts';
+import type { SocketReader } from '../connection/socket-reader.ts';
 
 /**
- * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which
- * applies backpressure to senders.
+ * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this,
+ * sockets pause, which applies backpressure to senders.
  */
 const BACKLOG_BYTES_MAX = 3 * RUN_PIECES_MAX * RUN_PIECE_SIZE_MAX;
 

@@ -45,7 +45,12 @@ export function makeResources(limits: { up: number; down: number }, onCrash: (er
   };
 }
 
-export async function closeResources({ upLimiter, downLimiter, backgroundLimiter, disk }: SwarmResources): Promise<void> {
+export async function closeResources({
+  upLimiter,
+  downLimiter,
+  backgroundLimiter,
+  disk,
+}: SwarmResources): Promise<void> {
   upLimiter.close();
   downLimiter.close();
   backgroundLimiter.close();

@@ -11,12 +11,12 @@ import type { Limiter } from '../../flow/limiter.ts';
 import { RateMeter } from '../../flow/rate-meter.ts';
 import { DownloadBudget } from '../connection/download-budget.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
+import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
 import type { ExtensionMessage } from '../connection/peer-messages.ts';
 import type { SocketReader } from '../connection/socket-reader.ts';
-import type { ConnectionOwner, PeerConnection } from '../connection/peer-connection.ts';
 import { DeltaServer } from './delta-server.ts';
 import { LoopMeter } from './loop-meter.ts';
-import { type SwarmNeighbour, DISCONNECTED } from './neighbour.ts';
+import { DISCONNECTED, type SwarmNeighbour } from './neighbour.ts';
 import { PieceReceiver } from './piece-receiver.ts';
 import type { SwarmResources } from './resources.ts';
 import { UploadRunner } from './upload-runner.ts';
@@ -113,7 +113,8 @@ export class Swarm implements ConnectionOwner {
         wants: (connection, claim) => {
           const neighbour = this.#byKey.get(connection.neighbourKey);
           const mayBeAhead = connection.socketCount > 1;
-          const isWanted = neighbour?.download === connection && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
+          const isWanted =
+            neighbour?.download === connection && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
           // Perform these at once, since a later `discard` of the piece's old blocks would take these bytes with it.
           for (const action of this.#transfer.takeActions()) this.#perform(action);
           return isWanted;
@@ -211,11 +212,15 @@ export class Swarm implements ConnectionOwner {
   onExtension(connection: PeerConnection, detail: ExtensionMessage): void {
     const neighbour = this.#of(connection);
     if (!neighbour || !this.#transfer.has(detail.piece)) return;
-    this.#deltaServer.onExtension(connection, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
+    this.#deltaServer.onExtension(connection, detail, (parts) =>
+      this.#uploads.startParts(neighbour.id, detail.piece, parts),
+    );
   }
 
   onBlock(connection: PeerConnection, header: BlockHeader, socketReader: SocketReader): Buffer | null | 'wait' {
-    return this.pieceReceiver && this.#of(connection) ? this.pieceReceiver.onFrame(connection, header, socketReader) : null;
+    return this.pieceReceiver && this.#of(connection)
+      ? this.pieceReceiver.onFrame(connection, header, socketReader)
+      : null;
   }
 
   onBlockEnd(connection: PeerConnection, header: BlockHeader, kept: boolean, socketReader: SocketReader): void {
@@ -271,7 +276,8 @@ export class Swarm implements ConnectionOwner {
   /** Closes every connection. The file stays open for its owner. */
   close(error?: MtError): void {
     if (this.#isClosed) return;
-    for (const role of ['download', 'upload'] as const) for (const connection of [...this.connections(role)]) connection.close(error);
+    for (const role of ['download', 'upload'] as const)
+      for (const connection of [...this.connections(role)]) connection.close(error);
     this.#isClosed = true;
     if (this.#timer) clearTimeout(this.#timer);
     this.#uploads.close();

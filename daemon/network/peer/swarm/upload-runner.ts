@@ -1,5 +1,6 @@
-// Runs the policy's upload jobs for one file. Each receiver has one loop: take tokens, read a frame, write it, repeat. The loop is
-// synchronous unless it has to wait, and it keeps at most two frames in a socket, so that a read overlaps the previous write.
+// Runs the policy's upload jobs for one file. Each receiver has one loop: take tokens, read a frame, write it, repeat.
+// The loop is synchronous unless it has to wait, and it keeps at most two frames in a socket, so that a read overlaps
+// the previous write.
 import { MtError } from '../../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX } from '../../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../../codec/peer/peer-messages.ts';
@@ -8,8 +9,8 @@ import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import type { BufferPool } from '../../flow/buffer-pool.ts';
 import type { Limiter } from '../../flow/limiter.ts';
 import type { BlockHeader } from '../connection/frame-reader.ts';
-import type { PieceRanges } from '../connection/peer-messages.ts';
 import { type PeerConnection, UNSENT_BLOCKS_MAX } from '../connection/peer-connection.ts';
+import type { PieceRanges } from '../connection/peer-messages.ts';
 import { DELTA_REQUESTS_MAX } from './delta-server.ts';
 
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */

@@ -1,5 +1,5 @@
-// Recognises a shared directory after it was restored from a backup, copied, or mounted with new inode numbers. Different sizes rule it
-// out quickly; otherwise the content decides.
+// Recognises a shared directory after it was restored from a backup, copied, or mounted with new inode numbers.
+// Different sizes rule it out quickly; otherwise the content decides.
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';

@@ -27,7 +27,8 @@ interface Found {
 /**
  * Scans everything below `root`, and nothing outside it.
  * @returns the index of the tree (tree-index.ts), encoded.
- * @throws MtError INVALID_ARGUMENT (a symlink, a pipe, a socket, a device), INVALID_NAME, PERMISSION, PATH_NOT_FOUND, TOO_LARGE, CANCELLED
+ * @throws MtError INVALID_ARGUMENT (a symlink, a pipe, a socket, a device), INVALID_NAME, PERMISSION, PATH_NOT_FOUND,
+ * TOO_LARGE, CANCELLED
  */
 export async function scanTree(root: DirectoryHandle, signal: AbortSignal): Promise<Uint8Array> {
   const found: Found[] = [];

@@ -25,7 +25,7 @@ import { PathResolver } from '../../../base/system/directory-handle.ts';
 import { isUnknownError } from '../../../base/system/disk-error.ts';
 import { mayBePlantedHardLink } from '../../../base/system/other-users.ts';
 import { SYSTEM_FILES } from './system-files.ts';
-import { STATS_LENGTH, type TreeJobResult, type TreeJob } from './tree-thread.ts';
+import { STATS_LENGTH, type TreeJob, type TreeJobResult } from './tree-thread.ts';
 
 type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
 

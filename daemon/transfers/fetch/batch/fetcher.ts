@@ -1,8 +1,8 @@
-// Fetches many small files for a folder or a snapshot: from this computer, or else in batch streams (round.ts). A file that only peers of a
-// release without batches have is fetched by a swarm download.
+// Fetches many small files for a folder or a snapshot: from this computer, or else in batch streams (round.ts). A file
+// that only peers of a release without batches have is fetched by a swarm download.
 //
-// One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little, and cost a ticket and
-// round trips of its own.
+// One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little,
+// and cost a ticket and round trips of its own.
 import { isMtError, MtError } from '../../../../codec/errors.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { BatchRequest } from '../../../network/flow/folder-ports.ts';
@@ -10,7 +10,7 @@ import type { FetchContext } from '../context.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchConnectionPool } from './batch-connection-pool.ts';
 import { deliverFromLocalCopies } from './local.ts';
-import { type BatchItem, type MissedItem, BatchRound } from './round.ts';
+import { type BatchItem, BatchRound, type MissedItem } from './round.ts';
 
 /** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
 const SINGLES_AT_ONCE = 16;
@@ -77,7 +77,8 @@ export class BatchFetcher {
     for (const item of items) {
       signal.throwIfAborted();
       const absentFrom = searched?.absent.has(item.hash) ? searched.root : undefined;
-      if (!(await deliverFromLocalCopies(copies.find({ ...item, groupId, absentFrom }, 'own'), item, request))) remote.push(item);
+      if (!(await deliverFromLocalCopies(copies.find({ ...item, groupId, absentFrom }, 'own'), item, request)))
+        remote.push(item);
     }
     const errors = new Map<number, MtError>();
     await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
@@ -92,7 +93,8 @@ export class BatchFetcher {
   async #stream(request: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
     const missed: MissedItem[] = [];
     for (let part of splitForLocate(items)) {
-      // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second one is not.
+      // A ticket may expire or lose its epoch during a long transfer. One round without progress is repeated, a second
+      // one is not.
       for (let idleRounds = 0; part.length > 0; ) {
         const failed = await this.#round(request, part);
         if (failed.length === part.length) idleRounds++;

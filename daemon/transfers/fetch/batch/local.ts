@@ -7,7 +7,11 @@ import { readRange } from '../../../storage/local-content/read-range.ts';
 import type { BatchItem } from './round.ts';
 
 /** Delivers the item from the first place that has its bytes. @returns false if none has. */
-export async function deliverFromLocalCopies(places: Iterable<HashedFile>, item: BatchItem, request: BatchRequest): Promise<boolean> {
+export async function deliverFromLocalCopies(
+  places: Iterable<HashedFile>,
+  item: BatchItem,
+  request: BatchRequest,
+): Promise<boolean> {
   for (const { path } of places) {
     const bytes = await readRange(path, 0, item.sizeBytes);
     const hashed = bytes && hashBytes(bytes);

@@ -14,7 +14,10 @@ import type { BatchConnectionPool } from './batch-connection-pool.ts';
 import { type ReceivedFile, RecordParser } from './record-parser.ts';
 import { verifiedManifest } from './verify.ts';
 
-/** A source with this many more bytes to send than another one loses its preference. Less is not worth a second connection. */
+/**
+ * A source with this many more bytes to send than another one loses its preference. Less is not worth a second
+ * connection.
+ */
 const SPLIT_BYTES = 4 * 1024 * 1024;
 /** A request that delivers less than HEDGE_BYTES_MIN in HEDGE_MS is slow. */
 const HEDGE_MS = 1_000;
@@ -176,7 +179,8 @@ export class BatchRound {
         const connection = connections.find(groupId, peer);
         const isPrompt = connection?.isConnected === true && connection.stalledMs < HEDGE_MS;
         // Prefer a responsive connection, then a new one, then a stalled one.
-        const loadBytes = (connection?.pendingBytes ?? 0) + (isPrompt ? 0 : connection?.stalledMs ? 4 : 1) * SPLIT_BYTES;
+        const loadBytes =
+          (connection?.pendingBytes ?? 0) + (isPrompt ? 0 : connection?.stalledMs ? 4 : 1) * SPLIT_BYTES;
         plans.set(peer, { wanted: [], loadBytes, failure: connections.recentFailure(groupId, peer) });
       }
       return plans.get(peer)!;
@@ -268,7 +272,8 @@ function noteFailure(wanted: Wanted, { user_id }: PeerInfo, { kind, error }: Con
   const isSilent = kind === 'unresponsive' && ['TIMEOUT', 'CLOSED'].includes(error.code);
   const message = `${user_id} has this file, but did not send it: ${error.message}`;
   if (hasCause(error.reason, 'large_packets')) wanted.reason = withCause(message, 'large_packets');
-  else wanted.reason = isSilent ? unreachableHoldersReason([user_id]) : withCause(message, 'not_sent', { user: user_id });
+  else
+    wanted.reason = isSilent ? unreachableHoldersReason([user_id]) : withCause(message, 'not_sent', { user: user_id });
   if (kind === 'older') wanted.next = 'older';
   else if (kind === 'interrupted') wanted.next ??= 'again';
 }

@@ -4,15 +4,15 @@
 
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { DirectoryHandle } from '../../../base/system/directory-handle.ts';
-import { cutRuns, type Guess, type BasisRun } from '../../../pieces/guesses.ts';
+import { type BasisRun, cutRuns, type Guess } from '../../../pieces/guesses.ts';
 import type { BasisFile, BasisFiles, PlannedEntry } from '../../../storage/disk/make-entries.ts';
-import type { RunningHash, PieceDisk } from '../../../storage/disk/piece-disk.ts';
+import type { PieceDisk, RunningHash } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { BasisChanged, ReadHasher, type ReferencedContent } from '../../../storage/disk/referenced-content.ts';
 import { fileAt, type IndexedFile } from '../../../storage/disk/tree/tree-index.ts';
 import { STATS_LENGTH, statAll } from '../../../storage/disk/tree/tree-thread.ts';
 import type { Basis } from './basis.ts';
-import { piecesFitSlot, type PiecePipeline, runPiecePipeline } from './piece-pipeline.ts';
+import { type PiecePipeline, piecesFitSlot, runPiecePipeline } from './piece-pipeline.ts';
 
 /** Pieces read at once, to keep both the disk and the hashing thread busy. */
 const PIECES_AT_ONCE = 3;
@@ -78,7 +78,10 @@ export class BasisReferences implements ReferencedContent {
     await this.#note();
   }
 
-  async #takeSmall(guesses: readonly Guess[], parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>): Promise<void> {
+  async #takeSmall(
+    guesses: readonly Guess[],
+    parts: Pick<PiecePipeline, 'pool' | 'onGained' | 'signal'>,
+  ): Promise<void> {
     await runPiecePipeline(guesses, {
       ...parts,
       file: this.#file,

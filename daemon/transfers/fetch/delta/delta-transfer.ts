@@ -6,7 +6,7 @@ import { isMtError } from '../../../../codec/errors.ts';
 import { fileError } from '../../../base/system/disk-error.ts';
 import type { LocatedFile, PeerPorts } from '../../../network/flow/ports.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
-import type { OpenContext, SwarmRequest, FetchTarget } from '../context.ts';
+import type { FetchTarget, OpenContext, SwarmRequest } from '../context.ts';
 import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { Basis, type BasisFile } from './basis.ts';

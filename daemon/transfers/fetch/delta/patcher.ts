@@ -5,8 +5,8 @@ import {
   DELTA_PIECE_SIZE_MAX,
   decodeSignatures,
   findChunk,
-  matchesChunk,
   isRepeatedByte,
+  matchesChunk,
 } from '../../../../codec/content/chunk-signatures.ts';
 import { forEachConcurrently } from '../../../base/system/concurrently.ts';
 import type { PieceRanges } from '../../../network/peer/connection/peer-messages.ts';
@@ -17,7 +17,7 @@ import type { SlotPool } from '../../../storage/disk/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
 import type { DeltaClient } from './delta-client.ts';
-import { piecesFitSlot, type OnPieceVerified, takeSlot } from './piece-pipeline.ts';
+import { type OnPieceVerified, piecesFitSlot, takeSlot } from './piece-pipeline.ts';
 
 /** Limits on the pieces in flight and their bytes. */
 const PIECES_AT_ONCE_MAX = 16;

@@ -7,15 +7,15 @@ import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isMtError } from '../../../../codec/errors.ts';
 import { allSettled } from '../../../base/system/concurrently.ts';
 import {
+  type BasisRun,
   cutRuns,
   type Guess,
   guessByHash,
   guessByList,
   type ListedFile,
   type PieceList,
-  probesIn,
-  type BasisRun,
   pieceRangesOf,
+  probesIn,
 } from '../../../pieces/guesses.ts';
 import type { PieceDisk } from '../../../storage/disk/piece-disk.ts';
 import type { PieceFile } from '../../../storage/disk/piece-file.ts';
@@ -24,7 +24,7 @@ import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
 import type { BasisReferences } from './basis-references.ts';
 import type { Patcher } from './patcher.ts';
-import { piecesFitSlot, type OnPieceVerified, runPiecePipeline } from './piece-pipeline.ts';
+import { type OnPieceVerified, piecesFitSlot, runPiecePipeline } from './piece-pipeline.ts';
 
 const MIB = 1024 * 1024;
 /** The most bytes that are copied before they are hashed together. */

@@ -1,7 +1,8 @@
 // Moves a complete staged download to its destination. The content is durable before the rename.
 //
-// A folder checks pieces, not the whole file. The manifest's hash fixes each piece's SHA-256, so the SHA-1 would only check the publisher
-// and the part file; the pieces of an earlier run are hashed again instead. `mt download_file` still checks the SHA-1, which users compare.
+// A folder checks pieces, not the whole file. The manifest's hash fixes each piece's SHA-256, so the SHA-1 would only
+// check the publisher and the part file; the pieces of an earlier run are hashed again instead. `mt download_file`
+// still checks the SHA-1, which users compare.
 
 import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -19,7 +20,8 @@ import { blamingPublisher, packedTreeOf } from '../swarm/packed-tree.ts';
 import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
 
 /**
- * Hashes the pieces that an earlier run left. They may have changed on the disk since, and no whole-file hash would notice.
+ * Hashes the pieces that an earlier run left. They may have changed on the disk since, and no whole-file hash would
+ * notice.
  * @returns false if some did. They are marked missing.
  */
 export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk: PieceDisk): Promise<boolean> {
@@ -48,7 +50,11 @@ export async function finishFile({ destination, partPath }: FetchTarget, open: O
  * @returns its tree index.
  * @throws the signal's reason; BasisChanged if the basis changed meanwhile.
  */
-export async function finishDirectory(target: FetchTarget, open: OpenDownload, signal: AbortSignal): Promise<Uint8Array> {
+export async function finishDirectory(
+  target: FetchTarget,
+  open: OpenDownload,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
   const name = basename(target.destination);
   const requireSpace = async (bytes: number) => {
     const problem = await findSpaceProblem(target.partPath, bytes);

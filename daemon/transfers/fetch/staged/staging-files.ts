@@ -2,7 +2,8 @@
 //
 //   <destination>.mt-part       the content, sparse until complete
 //   <destination>.mt-unpack     a directory content while it is unpacked
-//   <data directory>/staging/<digest of the directory>-<digest of the name>.map       the verified pieces (disk/resume.ts)
+//   <data directory>/staging/<digest of the directory>-<digest of the name>.map       the verified pieces
+//   (disk/resume.ts)
 //
 // A lost map costs only a hash of the part file.
 import { hash } from 'node:crypto';
@@ -52,8 +53,8 @@ export class StagingFiles {
   }
 
   /**
-   * Takes over the part file of an earlier version, unless this one has its own. Without a map every piece is hashed, and those that the
-   * versions share are kept.
+   * Takes over the part file of an earlier version, unless this one has its own. Without a map every piece is hashed,
+   * and those that the versions share are kept.
    */
   async inherit(destination: string, predecessors: readonly string[], { size }: Manifest): Promise<void> {
     if (predecessors.length === 0 || (await this.hasContent(destination))) return;
@@ -71,8 +72,8 @@ export class StagingFiles {
   }
 
   /**
-   * Leaves a part file that is empty or has the content's size, and a free destination. A file that an earlier attempt finished becomes the
-   * part file again, and is verified instead of fetched.
+   * Leaves a part file that is empty or has the content's size, and a free destination. A file that an earlier attempt
+   * finished becomes the part file again, and is verified instead of fetched.
    */
   async prepare(destination: string, { size }: Manifest): Promise<void> {
     const name = basename(destination);

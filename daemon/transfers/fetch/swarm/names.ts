@@ -24,7 +24,11 @@ type Siblings = readonly string[];
  * @param paths of files and directories below it, joined by `/`.
  * @throws MtError INVALID_NAME with the first rejected name; PERMISSION, DISK_FULL … if nothing can be tested.
  */
-export async function requireSupportedNames(directory: DirectoryHandle, owner: string, paths: readonly string[]): Promise<void> {
+export async function requireSupportedNames(
+  directory: DirectoryHandle,
+  owner: string,
+  paths: readonly string[],
+): Promise<void> {
   const refused = paths.flatMap((path) => path.split('/')).find((name) => isRefusedName(name));
   if (refused !== undefined) {
     const what = `This system cannot have a file of the name "${refused}"`;

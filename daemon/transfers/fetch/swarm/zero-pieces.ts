@@ -1,5 +1,5 @@
-// Pieces of zeros are recognised by their hash, and stay holes in the part file. A sparse file thus costs neither traffic nor disk space
-// for them.
+// Pieces of zeros are recognised by their hash, and stay holes in the part file. A sparse file thus costs neither
+// traffic nor disk space for them.
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Manifest, pieceSha256 } from '../../../../codec/content/manifest.ts';
@@ -14,8 +14,10 @@ const hashesOfFullPieces = new Map<number, Promise<Uint8Array>>();
 
 /**
  * Marks the missing pieces of zeros as verified.
- * @param isNew the part file has just been created. An older one may have other bytes in their place, so they are hashed.
- * @returns the pieces that it marked. @throws I/O errors
+ * @param isNew the part file has just been created. An older one may have other bytes in their place, so they are
+ * hashed.
+ * @returns the pieces that it marked.
+ * @throws I/O errors
  */
 export async function takeZeroPieces(
   disk: PieceDisk,

@@ -1,5 +1,5 @@
-// Saves a file under a visible name before a repair writes to it. What looks like corruption may be a write through mmap, which can leave
-// every timestamp as it was.
+// Saves a file under a visible name before a repair writes to it. What looks like corruption may be a write through
+// mmap, which can leave every timestamp as it was.
 import { constants, type FileHandle, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { FSYNC_OPEN_FLAGS, syncDirectory } from '../../../../codec/system/files/durable.ts';

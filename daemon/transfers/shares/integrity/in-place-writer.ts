@@ -6,7 +6,7 @@ import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { DirectoryHandle } from '../../../base/system/directory-handle.ts';
-import { rethrowAsFileError, fileError } from '../../../base/system/disk-error.ts';
+import { fileError, rethrowAsFileError } from '../../../base/system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../../base/system/file-identity.ts';
 import { readFully } from '../../../base/system/read-fully.ts';
 import type { ShareChange, ShareRecord } from '../../../storage/database/share-table.ts';

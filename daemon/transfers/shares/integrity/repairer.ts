@@ -1,7 +1,8 @@
 // Repairs shares with corrupt pieces. It fetches those pieces into a separate file, verifies them, and writes them into
 // the user's file unless that was edited. Without a source it retries later.
 //
-// A piece that differs without a sign of a write could also be a write through mmap, so the file is copied before it is repaired.
+// A piece that differs without a sign of a write could also be a write through mmap, so the file is copied before it is
+// repaired.
 
 import { mkdir, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,7 +19,7 @@ import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { notSharedHere } from '../errors.ts';
 import { damagedAmong } from '../records.ts';
 import type { Shares } from '../registry.ts';
-import { type PieceChecker, hashSourceOf } from './check-pieces.ts';
+import { hashSourceOf, type PieceChecker } from './check-pieces.ts';
 import { editedMeanwhile, InPlaceWriter } from './in-place-writer.ts';
 
 const CHECK_INTERVAL_MS = 5_000;

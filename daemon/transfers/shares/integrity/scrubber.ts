@@ -9,7 +9,7 @@ import type { Result } from '../../../../codec/wire/rpc.ts';
 import { nextTick } from '../../../base/system/ticks.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Throttle } from './check-pieces.ts';
-import { Pacer, currentScrubRate, type ScrubSettings } from './scrub-plan.ts';
+import { currentScrubRate, Pacer, type ScrubSettings } from './scrub-plan.ts';
 
 /** How often to check whether a file is due. */
 const POLL_MS = 1_000;
@@ -74,7 +74,11 @@ export class Scrubber {
     this.#loop = this.#run();
   }
 
-  /** Reads every copy of a file at full speed. @returns the worst result. @throws MtError NO_SUCH_SHARE, or as a source does. */
+  /**
+   * Reads every copy of a file at full speed.
+   * @returns the worst result.
+   * @throws MtError NO_SUCH_SHARE, or as a source does.
+   */
   async scrubNow(file: FileRef, call: Omit<ScrubCall, 'pace'>): Promise<ScrubResult> {
     const pace: Throttle = (bytes) => {
       call.signal.throwIfAborted();
@@ -133,8 +137,7 @@ export class Scrubber {
     };
     onProgress(0, sizeBytes);
     await scrub({ pace: (bytes) => this.#pace(bytes), signal, onProgress }).catch((err: unknown) => {
-      if (!signal.aborted)
-        this.#deps.log.warn({ err, group: groupId, file: fileName }, 'a file could not be scrubbed');
+      if (!signal.aborted) this.#deps.log.warn({ err, group: groupId, file: fileName }, 'a file could not be scrubbed');
     });
     this.#running = null;
   }

@@ -13,15 +13,15 @@ import type { ShareRecord } from '../../../storage/database/share-table.ts';
 import { PieceFile } from '../../../storage/disk/piece-file.ts';
 import { findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
-import { type PieceChecker, hashSourceOf } from './check-pieces.ts';
+import { hashSourceOf, type PieceChecker } from './check-pieces.ts';
 import type { Repairer } from './repairer.ts';
 import { isDue, nextToScrub, type ScrubSettings } from './scrub-plan.ts';
 import {
   CURSOR_MS,
   type DamageCounters,
   type DueFile,
-  type ScrubResult,
   type ScrubCall,
+  type ScrubResult,
   type ScrubSource,
   type ScrubStatus,
 } from './scrubber.ts';

@@ -1,4 +1,5 @@
-// The page's server beside a daemon that a test plays: what strangers send to it, who is asked for the key, and what one slow answer does to others.
+// The page's server beside a daemon that a test plays: what strangers send to it, who is asked for the key, and what
+// one slow answer does to others.
 import { spawn } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
@@ -10,7 +11,12 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { stopPage, isPageRunning, launchUrlOf, generatePageKey } from '../../../../cli/desktop/address/permanent-page.ts';
+import {
+  generatePageKey,
+  isPageRunning,
+  launchUrlOf,
+  stopPage,
+} from '../../../../cli/desktop/address/permanent-page.ts';
 import { safety } from '../../../harness/safety.ts';
 import { until } from '../../../harness/until.ts';
 import { refuses } from '../../control-server.ts';

@@ -1,5 +1,5 @@
-// The built frame for office files in a real browser, with LibreOffice as the oracle: each word and each cell must agree with its export.
-// With SHOTS=directory it saves screenshots.
+// The built frame for office files in a real browser, with LibreOffice as the oracle: each word and each cell must
+// agree with its export. With SHOTS=directory it saves screenshots.
 import { execFile } from 'node:child_process';
 import { existsSync, globSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

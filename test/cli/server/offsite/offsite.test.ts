@@ -1,4 +1,5 @@
-// The decisions of `mt offsite`: reading its files, retention, the schedule, restic's errors, and what a restore puts into a folder.
+// The decisions of `mt offsite`: reading its files, retention, the schedule, restic's errors, and what a restore puts
+// into a folder.
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

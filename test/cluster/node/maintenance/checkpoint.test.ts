@@ -1,4 +1,5 @@
-// The state file of real trackers under faults: crashes while it is sent, a full disk while it is saved, and damage without another tracker.
+// The state file of real trackers under faults: crashes while it is sent, a full disk while it is saved, and damage
+// without another tracker.
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// When a tracker saves its state. One real engine on a real store; the test moves the monotonic clock and polls as the ticks would.
+// When a tracker saves its state. One real engine on a real store; the test moves the monotonic clock and polls as the
+// ticks would.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// A leader that stops hands over, and stays until its heir leads. One real engine on a real store; the test speaks for the others,
-// so that messages come in an order that processes bring about once in a hundred stops.
+// A leader that stops hands over, and stays until its heir leads. One real engine on a real store; the test speaks for
+// the others, so that messages come in an order that processes bring about once in a hundred stops.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

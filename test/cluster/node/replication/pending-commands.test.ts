@@ -1,5 +1,5 @@
-// Commands that wait for their outcome while the leader changes: sent again, but never twice in the same bytes, since those may be in
-// a log by then and the leader writes its time into them.
+// Commands that wait for their outcome while the leader changes: sent again, but never twice in the same bytes, since
+// those may be in a log by then and the leader writes its time into them.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Outgoing, PendingCommands } from '../../../../cluster/node/replication/pending-commands.ts';
@@ -14,7 +14,9 @@ const test = suite('pending commands');
 const COMMAND = Uint8Array.of(1, 2, 3);
 const REPLY = { ok: true, result: {} } as const;
 
-/** One command that was forwarded to a leader, which handed over: now it is in the log of this tracker, the new leader. */
+/**
+ * One command that was forwarded to a leader, which handed over: now it is in the log of this tracker, the new leader.
+ */
 function inOwnLog() {
   const commands = new PendingCommands();
   const reply = commands.add(COMMAND.slice(), null, 1_000);

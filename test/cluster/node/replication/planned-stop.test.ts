@@ -1,4 +1,5 @@
-// SIGTERM of a leader under load. ROUNDS=20 node test/cluster/node/replication/planned-stop.test.ts measures, on a machine with nothing else to do.
+// SIGTERM of a leader under load. ROUNDS=20 node test/cluster/node/replication/planned-stop.test.ts measures, on a
+// machine with nothing else to do.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { budget } from '../../../harness/budget.ts';

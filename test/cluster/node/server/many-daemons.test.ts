@@ -1,4 +1,5 @@
-// Three real trackers with a crowd of light daemons: what an edit, a reconnection and a stall cost, in log entries, redials and elections.
+// Three real trackers with a crowd of light daemons: what an edit, a reconnection and a stall cost, in log entries,
+// redials and elections.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Crowd } from '../../crowd.ts';

@@ -1,4 +1,5 @@
-// Commits and the change feed through a real cluster: over a change of leader, through snapshots, and with the longest paths.
+// Commits and the change feed through a real cluster: over a change of leader, through snapshots, and with the longest
+// paths.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';

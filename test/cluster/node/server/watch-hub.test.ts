@@ -1,4 +1,5 @@
-// Routing of news to streams: what one command makes many streams name is bounded, and a crowd of streams is told in turns of the loop.
+// Routing of news to streams: what one command makes many streams name is bounded, and a crowd of streams is told in
+// turns of the loop.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../../../../cluster/node/base/settings.ts';

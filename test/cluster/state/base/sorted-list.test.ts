@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { LruList, type LruNode } from '../../../../cluster/state/base/lru-list.ts';
 import { compareText, SortedList } from '../../../../cluster/state/base/sorted-list.ts';
-import { type LruNode, LruList } from '../../../../cluster/state/base/lru-list.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const test = suite('cluster/state ordered');

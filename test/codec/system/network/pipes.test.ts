@@ -4,7 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { removePipeFile, generatePipe, writePipeFile, pipeProofOf, readPipeFile } from '../../../../codec/system/network/pipes.ts';
+import {
+  generatePipe,
+  pipeProofOf,
+  readPipeFile,
+  removePipeFile,
+  writePipeFile,
+} from '../../../../codec/system/network/pipes.ts';
 
 const test = suite('pipes');
 

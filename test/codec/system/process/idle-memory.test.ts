@@ -5,7 +5,10 @@ import { idleCheck } from '../../../../codec/system/process/idle-memory.ts';
 const MIB = 2 ** 20;
 const test = suite('returning memory');
 
-/** A process that rests at 80 MiB, after a collection of 100 ms. @returns a step, which tells whether memory was returned. */
+/**
+ * A process that rests at 80 MiB, after a collection of 100 ms.
+ * @returns a step, which tells whether memory was returned.
+ */
 function resting() {
   const usage = { cpuMs: 0, residentBytes: 80 * MIB };
   let count = 0;

@@ -1,4 +1,5 @@
-// The filter's numbers against the kernel's headers, and its verdicts for both processors, in a small interpreter of classic BPF.
+// The filter's numbers against the kernel's headers, and its verdicts for both processors, in a small interpreter of
+// classic BPF.
 import { existsSync, readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

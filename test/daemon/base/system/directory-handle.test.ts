@@ -1,4 +1,5 @@
-// A directory handle leads to what it was, whatever others put at its path; and what they may do there is judged from modes and owners.
+// A directory handle leads to what it was, whatever others put at its path; and what they may do there is judged from
+// modes and owners.
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -20,8 +21,12 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../../codec/errors.ts';
-import { PathResolver, DirectoryHandle } from '../../../../daemon/base/system/directory-handle.ts';
-import { findInsecureAncestor, mayBePlantedHardLink, mayOthersWrite } from '../../../../daemon/base/system/other-users.ts';
+import { DirectoryHandle, PathResolver } from '../../../../daemon/base/system/directory-handle.ts';
+import {
+  findInsecureAncestor,
+  mayBePlantedHardLink,
+  mayOthersWrite,
+} from '../../../../daemon/base/system/other-users.ts';
 import { mountRefusal } from '../../../harness/mount.ts';
 import { onlyOnLinux, testOrSkip } from '../../../harness/skip.ts';
 

@@ -1,6 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ProvisioningDecision, decideProvisioning, type ProvisioningFacts } from '../../../../daemon/folder/core/arrival.ts';
+import {
+  decideProvisioning,
+  type ProvisioningDecision,
+  type ProvisioningFacts,
+} from '../../../../daemon/folder/core/arrival.ts';
 
 const test = suite('arrival');
 

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DAY_MS } from '../../../../codec/time.ts';
-import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
 import { diskUsageOf, peakDiskUsageOf } from '../../../../daemon/folder/core/disk-usage.ts';
+import { type Content, type KeepOptions, planKeep } from '../../../../daemon/folder/core/keeper-plan.ts';
 import type { Neighbours } from '../../../../daemon/folder/core/shared-disk.ts';
 import { budget } from '../../../harness/budget.ts';
 

@@ -19,9 +19,9 @@ import type { Policy, Step } from '../../../../daemon/folder/core/steps.ts';
 const test = suite('reconcile');
 
 /**
- * `-` nothing, `v1` a file with that content, `dir`, `>a` a link, `b1` a bundle, or a kind that only the disk has. After it: `+x` executable,
- * `@2` another mtime, `#2` another inode or entry id, `!` published again since, `?` an unconfirmed base, `^` a mount point,
- * `*1` a birth time.
+ * `-` nothing, `v1` a file with that content, `dir`, `>a` a link, `b1` a bundle, or a kind that only the disk has.
+ * After it: `+x` executable, `@2` another mtime, `#2` another inode or entry id, `!` published again since, `?` an
+ * unconfirmed base, `^` a mount point, `*1` a birth time.
  */
 type Side = string;
 type Entry = readonly [base: Side, local: Side, remote: Side, more?: Partial<Row>];

@@ -1,4 +1,5 @@
-// The fixed ignore rules hold under every spelling that some file system treats as equal, whatever other rules say (SECURITY.md).
+// The fixed ignore rules hold under every spelling that some file system treats as equal, whatever other rules say
+// (SECURITY.md).
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { IgnoreRules } from '../../../../daemon/folder/rules/ignore.ts';

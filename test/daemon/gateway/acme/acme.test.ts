@@ -1,4 +1,5 @@
-// The options of `--domain` as people type them, and the answers of a CA that Pebble never gives: rate limits, and those of a wrong server.
+// The options of `--domain` as people type them, and the answers of a CA that Pebble never gives: rate limits, and
+// those of a wrong server.
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
@@ -13,7 +14,7 @@ import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { CERTIFICATE_FILES, readCertificateStatus } from '../../../../codec/control/acme.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
-import { nextOrderAllowedAtMs, limitsAt } from '../../../../daemon/gateway/acme/schedule.ts';
+import { limitsAt, nextOrderAllowedAtMs } from '../../../../daemon/gateway/acme/schedule.ts';
 import { parseArguments } from '../../../../daemon/gateway/process/arguments.ts';
 
 const test = suite('daemon/gateway acme');

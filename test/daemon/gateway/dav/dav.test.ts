@@ -1,4 +1,5 @@
-// WebDAV's staged files on a real spool, in the cases that real programs reach only slowly: a lost answer, a full spool, a day's wait.
+// WebDAV's staged files on a real spool, in the cases that real programs reach only slowly: a lost answer, a full
+// spool, a day's wait.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// What the spool acknowledges, and what it deletes. The spool, its database and its drain are real; the test plays the trackers.
+// What the spool acknowledges, and what it deletes. The spool, its database and its drain are real; the test plays the
+// trackers.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -160,7 +161,8 @@ test(
   withSpool(async ({ spool, stored, accept }) => {
     await accept('plan');
     const release = mock.fn(async () => ({ kept: [] }));
-    // The same pass may reach the second upload and ask again, depending on its random id. Only the first request is confirmed.
+    // The same pass may reach the second upload and ask again, depending on its random id. Only the first request is
+    // confirmed.
     const confirms = mock.fn(async () => false);
     confirms.mock.mockImplementationOnce(() => accept('plan').then(() => true));
     await drainOnce(spool, confirms, release);

@@ -1,4 +1,5 @@
-// Commands that wait for the trackers: in which order they leave, and what a lost answer, a crash or a bad disk does to them.
+// Commands that wait for the trackers: in which order they leave, and what a lost answer, a crash or a bad disk does to
+// them.
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,4 +1,5 @@
-// The tunnel in one process: a daemon's client, the gateway's listener and a real tracker. What it refuses, and what it bounds.
+// The tunnel in one process: a daemon's client, the gateway's listener and a real tracker. What it refuses, and what it
+// bounds.
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { createServer as createHttpServer, get, type IncomingMessage } from 'node:http';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DownloadTable, type NewDownload } from '../../../../daemon/storage/database/download-table.ts';
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
+import { DownloadTable, type NewDownload } from '../../../../daemon/storage/database/download-table.ts';
 import { Download } from '../../../../daemon/transfers/download/download.ts';
 
 const test = suite<{ dir: string }>('download store');

@@ -1,4 +1,5 @@
-// Whoever hashes and writes (the main thread, a thread, two threads: it goes by the size of the file), the outcome is the same.
+// Whoever hashes and writes (the main thread, a thread, two threads: it goes by the size of the file), the outcome is
+// the same.
 import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, lstatSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +9,7 @@ import * as assert from 'uvu/assert';
 import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
 import { PieceDisk } from '../../../../daemon/storage/disk/piece-disk.ts';
 import { PieceFile } from '../../../../daemon/storage/disk/piece-file.ts';
-import { SYNC_IO, AdaptiveIo } from '../../../../daemon/storage/disk/piece-io.ts';
+import { AdaptiveIo, SYNC_IO } from '../../../../daemon/storage/disk/piece-io.ts';
 import { type PieceJobResult, PieceJobs } from '../../../../daemon/storage/disk/piece-jobs.ts';
 import { SlotPool } from '../../../../daemon/storage/disk/slots.ts';
 import { makeFile, manifestOf } from '../../../harness/files.ts';

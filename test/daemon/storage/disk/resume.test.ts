@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bootId } from '../../../../codec/system/process/boot.ts';
-import { doubtful, encodeResumeMap, MAP_HEADER_SIZE, ResumeMap, readResumeMap } from '../../../../daemon/storage/disk/resume.ts';
+import {
+  doubtful,
+  encodeResumeMap,
+  MAP_HEADER_SIZE,
+  ResumeMap,
+  readResumeMap,
+} from '../../../../daemon/storage/disk/resume.ts';
 import { fc } from '../../../harness/fast-check.ts';
 
 const content = { manifestHash: new Uint8Array(32).fill(5), pieceCount: 10 };

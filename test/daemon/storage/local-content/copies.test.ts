@@ -1,4 +1,5 @@
-// The lookup by content over the real share registry and spool. e2e/transfers/local-copies.test.ts has every kind of copy with every reader.
+// The lookup by content over the real share registry and spool. e2e/transfers/local-copies.test.ts has every kind of
+// copy with every reader.
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';

@@ -1,5 +1,5 @@
-// A daemon that dies between two steps of a download's end, and a power loss that takes what was not synced: each state is put
-// together as such a crash leaves it, then the daemon starts.
+// A daemon that dies between two steps of a download's end, and a power loss that takes what was not synced: each state
+// is put together as such a crash leaves it, then the daemon starts.
 import { randomBytes } from 'node:crypto';
 import {
   existsSync,

@@ -1,4 +1,5 @@
-// A flush that fails as on Linux: the error is reported once, the unwritten bytes are gone, and the next flush succeeds.
+// A flush that fails as on Linux: the error is reported once, the unwritten bytes are gone, and the next flush
+// succeeds.
 import { randomBytes } from 'node:crypto';
 import {
   copyFileSync,

@@ -1,5 +1,5 @@
-// The file behind a half-done download is not there, is another one, or its disk fails for a while: nothing wrong is ever claimed, no
-// progress is lost, and the download goes on by itself.
+// The file behind a half-done download is not there, is another one, or its disk fails for a while: nothing wrong is
+// ever claimed, no progress is lost, and the download goes on by itself.
 import { randomBytes } from 'node:crypto';
 import {
   copyFileSync,

@@ -1,4 +1,5 @@
-// Which names are tried at a destination, and what is left there. Disks that refuse some are in e2e/transfers/foreign-disk.test.ts.
+// Which names are tried at a destination, and what is left there. Disks that refuse some are in
+// e2e/transfers/foreign-disk.test.ts.
 import { hash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,5 @@
-// What others put in the place of a name between our look at it and our use of it is neither read, nor written to, nor removed.
-// The swap happens at the right moment because it is made by what the code itself asks in between.
+// What others put in the place of a name between our look at it and our use of it is neither read, nor written to, nor
+// removed. The swap happens at the right moment because it is made by what the code itself asks in between.
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -365,7 +365,9 @@ async function contentCame({ partPath }: DownloadRecord): Promise<void> {
 
 async function replaceBy(record: DownloadRecord, name: string): Promise<void> {
   const { ino: inode } = statSync(join(record.destination, '..', name), { bigint: true });
-  await replaceDestination({ ...record, inode }, 'untouched', name, async () => assert.unreachable('nothing was replaced'));
+  await replaceDestination({ ...record, inode }, 'untouched', name, async () =>
+    assert.unreachable('nothing was replaced'),
+  );
 }
 
 testOrSkip(

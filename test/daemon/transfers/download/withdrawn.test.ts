@@ -1,5 +1,5 @@
-// A file leaves its group, or a member does, in the middle of a download: what was fetched is kept as long as the same content may
-// come back, and the download goes on when it does.
+// A file leaves its group, or a member does, in the middle of a download: what was fetched is kept as long as the same
+// content may come back, and the download goes on when it does.
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { suite } from 'uvu';

@@ -23,7 +23,10 @@ async function gather(needs: readonly ProofRequirement[], holders: Record<string
     asked.push(`${peer.fingerprint} ${copies.map(({ path }) => path)}`);
     return has === 'older' ? has : copies.map(({ path }) => has.includes(path!));
   };
-  const { commit, verdicts } = await gatherProof({ nowMs: () => 0, locate: async () => located as never, confirm: ask }, needs);
+  const { commit, verdicts } = await gatherProof(
+    { nowMs: () => 0, locate: async () => located as never, confirm: ask },
+    needs,
+  );
   const shown = [...verdicts.values()].map((by) =>
     typeof by === 'string' ? by : by.map((index) => commit.confirmers[index]).join(),
   );

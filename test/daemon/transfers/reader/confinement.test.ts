@@ -1,4 +1,5 @@
-// What the HEIC decoder can reach. A shell script takes its place, and tries files, a port and a process that the test has made.
+// What the HEIC decoder can reach. A shell script takes its place, and tries files, a port and a process that the test
+// has made.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

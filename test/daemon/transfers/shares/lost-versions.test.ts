@@ -1,4 +1,5 @@
-// Trackers that were founded again from an older backup: what lies here is published before anybody follows their lists.
+// Trackers that were founded again from an older backup: what lies here is published before anybody follows their
+// lists.
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

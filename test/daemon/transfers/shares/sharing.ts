@@ -1,4 +1,5 @@
-// The part of a daemon that shares, with a scripted tracker: what the tests of shares and of the outbox behind them need.
+// The part of a daemon that shares, with a scripted tracker: what the tests of shares and of the outbox behind them
+// need.
 import { lstatSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,10 +13,10 @@ import { identityOf } from '../../../../daemon/base/system/file-identity.ts';
 import { TrackerClient } from '../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../daemon/network/trackers/trust.ts';
+import { openDaemonDatabase, type Sqlite } from '../../../../daemon/storage/database/database.ts';
 import { OutboxTable } from '../../../../daemon/storage/database/outbox-table.ts';
 import { SettingsTable } from '../../../../daemon/storage/database/settings-table.ts';
 import { type ServableShare, ShareTable } from '../../../../daemon/storage/database/share-table.ts';
-import { openDaemonDatabase, type Sqlite } from '../../../../daemon/storage/database/database.ts';
 import { Shares } from '../../../../daemon/transfers/shares/registry.ts';
 import { manifestOf } from '../../../harness/files.ts';
 import { ScriptedTracker } from '../../scripted-tracker.ts';

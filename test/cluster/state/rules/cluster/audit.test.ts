@@ -1,4 +1,5 @@
-// What the audit trail records, its bounds, and its listing. console.test.ts has who may read it, and whose paths it shows.
+// What the audit trail records, its bounds, and its listing. console.test.ts has who may read it, and whose paths it
+// shows.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DOWNLOADS_NAMED_PER_DAY_MAX } from '../../../../../cluster/state/base/limits.ts';
@@ -20,7 +21,10 @@ const visit = (path: string): ReportedDownload => ({
 });
 const lineOf = ({ by, type, user_id, group_id }: AuditRow) => `${by} ${type} ${user_id} ${group_id}`;
 
-/** It begins under the rules of release 0.6.0, whose states have no such table. `ops` is an operator and a member of `g`. */
+/**
+ * It begins under the rules of release 0.6.0, whose states have no such table. `ops` is an operator and a member of
+ * `g`.
+ */
 function firm(): World {
   const world = new World();
   world.runCluster('upgrade', { version: 6 });

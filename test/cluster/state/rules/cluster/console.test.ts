@@ -32,7 +32,9 @@ const invitationOf = (name: string) => ({
   life_ms: 1e8,
 });
 
-/** `ops` is an operator with a fresh code, and in no group. `bob` owns `g`, has its only copies, and has made two links. */
+/**
+ * `ops` is an operator with a fresh code, and in no group. `bob` owns `g`, has its only copies, and has made two links.
+ */
 class Firm extends World {
   readonly bobs: TestFolder;
   #step = 1;

@@ -1,4 +1,5 @@
-// Roles and locks under random commands and wrong clocks, against a model that knows only who is a reader and who holds which lock.
+// Roles and locks under random commands and wrong clocks, against a model that knows only who is a reader and who holds
+// which lock.
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -8,9 +8,9 @@ import { ticketBearerStatus } from '../../../../../cluster/state/lookups.ts';
 import { listLinkedFiles, listLinks } from '../../../../../cluster/state/queries/link-listing.ts';
 import {
   linkContent,
+  linkViewOf,
   listLinkDirectory,
   requireLink,
-  linkViewOf,
 } from '../../../../../cluster/state/queries/link-queries.ts';
 import { isMtError } from '../../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../../codec/group-path.ts';

@@ -1,4 +1,5 @@
-// How long a group's history lasts under rules 4: 30 days, whatever happens elsewhere, unless the group exceeds its own quota.
+// How long a group's history lasts under rules 4: 30 days, whatever happens elsewhere, unless the group exceeds its own
+// quota.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { burstsOf, describeBurst } from '../../../../../cli/render/bursts.ts';

@@ -45,7 +45,9 @@ function withLastCopy() {
 }
 
 function storedIn(world: World): Record<string, string | undefined> {
-  return Object.fromEntries(listGroupsForAdmin(world.state, ALL).groups.map(({ group_id, stored }) => [group_id, stored]));
+  return Object.fromEntries(
+    listGroupsForAdmin(world.state, ALL).groups.map(({ group_id, stored }) => [group_id, stored]),
+  );
 }
 
 function messageOf({ reply }: Applied): string {

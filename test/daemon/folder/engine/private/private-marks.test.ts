@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FolderDb } from '../../../../../daemon/folder/engine/database/folder-db.ts';
 import { importMarks } from '../../../../../daemon/folder/engine/private/imported-marks.ts';
-import { coverAt, type PrivateMark, originOf } from '../../../../../daemon/folder/engine/private/mark.ts';
+import { coverAt, originOf, type PrivateMark } from '../../../../../daemon/folder/engine/private/mark.ts';
 import { MarkTable } from '../../../../../daemon/folder/engine/private/mark-table.ts';
 
 const test = suite('private marks');

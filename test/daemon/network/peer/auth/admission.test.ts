@@ -1,5 +1,5 @@
-// Who gets in, and who does not: tickets that are none, of others, of yesterday; peers that lie about content. Nobody without
-// a right gets a byte, and honest transfers go on.
+// Who gets in, and who does not: tickets that are none, of others, of yesterday; peers that lie about content. Nobody
+// without a right gets a byte, and honest transfers go on.
 import { createPrivateKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 import { createSecureContext, createServer, type Server, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { suite } from 'uvu';

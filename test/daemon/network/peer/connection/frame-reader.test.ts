@@ -1,4 +1,5 @@
-// The reader as a socket drives it: the next buffer is asked for right after each read, long before a place may be found.
+// The reader as a socket drives it: the next buffer is asked for right after each read, long before a place may be
+// found.
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -29,7 +30,10 @@ function encode(items: Item[]): Buffer {
   );
 }
 
-/** Feeds everything in reads of these sizes; a place that is awaited is found `delay` reads later. Returns what came out. */
+/**
+ * Feeds everything in reads of these sizes; a place that is awaited is found `delay` reads later. Returns what came
+ * out.
+ */
 function drive(items: Item[], reads: number[], delay: number): Map<number, string> {
   const out = new Map<number, string>();
   const bodies = new Map<number, Buffer>();

@@ -1,4 +1,5 @@
-// The sending side of a link over real TLS: what is said overtakes content that waits, and all memory comes back when the link ends.
+// The sending side of a link over real TLS: what is said overtakes content that waits, and all memory comes back when
+// the link ends.
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket, connect as tlsConnect } from 'node:tls';
@@ -127,7 +128,10 @@ test('a reader that does not read what is said loses its link', async () => {
 test('who was dialled measures the round trip before content is in the way, and believes the shortest one', async () => {
   await withLink(async (link, dialler) => {
     const told: number[] = [];
-    link.owner = { onRtt: (_link, rttMs) => told.push(rttMs), onClose: () => {} } as Partial<ConnectionOwner> as ConnectionOwner;
+    link.owner = {
+      onRtt: (_link, rttMs) => told.push(rttMs),
+      onClose: () => {},
+    } as Partial<ConnectionOwner> as ConnectionOwner;
     const asked: number[] = [];
     const came: string[] = [];
     const parser = new FrameParser(

@@ -1,4 +1,5 @@
-// A sharer that cannot be dialled is called through the trackers, and dials. What goes on there is the same as on any other link.
+// A sharer that cannot be dialled is called through the trackers, and dials. What goes on there is the same as on any
+// other link.
 import { randomBytes } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

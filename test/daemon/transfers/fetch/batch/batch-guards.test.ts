@@ -1,4 +1,5 @@
-// Batches with peers that break the rules, or that belong to an older release. Each such peer is a TLS socket of this test on loopback.
+// Batches with peers that break the rules, or that belong to an older release. Each such peer is a TLS socket of this
+// test on loopback.
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectTcp, createServer as createTcpServer, type Server } from 'node:net';
@@ -6,7 +7,7 @@ import { connect, createServer, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeDaemonIdentity, type TlsIdentity } from '../../../../../codec/auth/identity.ts';
-import { verifyBatchTicket, signBatchTicket } from '../../../../../codec/auth/ticket.ts';
+import { signBatchTicket, verifyBatchTicket } from '../../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../../codec/errors.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
@@ -17,8 +18,8 @@ import {
   writeBlockFrameHeader,
 } from '../../../../../codec/peer/peer-messages.ts';
 import {
-  contentsDigest,
   BATCHES_PER_CONNECTION_MAX,
+  contentsDigest,
   RECORD_HEADER_SIZE,
   writeRecordHeader,
 } from '../../../../../codec/tracker/batch.ts';
@@ -109,7 +110,9 @@ test('a batch is sent only under a ticket for exactly its contents, holder and g
     [batchFrame(-1, ticket(), hashes, first), /^$/],
     [Buffer.concat([1, 1].map((number) => batchFrame(number, ticket(), hashes, first))), /^$/],
     [
-      Buffer.concat(Array.from({ length: BATCHES_PER_CONNECTION_MAX + 1 }, (_, i) => batchFrame(i, ticket(), hashes, first))),
+      Buffer.concat(
+        Array.from({ length: BATCHES_PER_CONNECTION_MAX + 1 }, (_, i) => batchFrame(i, ticket(), hashes, first)),
+      ),
       /^$/,
     ],
   ];
@@ -232,7 +235,8 @@ const OLDER = {
 for (const [release, answer] of Object.entries(OLDER)) {
   test(`from a source that answers like release ${release}, files come one by one`, async (scene) => {
     const { world, alice, bob } = scene;
-    // The first connection gets the older release's answer; later ones reach the daemon, which still speaks the older ways.
+    // The first connection gets the older release's answer; later ones reach the daemon, which still speaks the older
+    // ways.
     const older = tlsServer(alice.identity, (socket, type) => type === 'hello' && socket.write(answer));
     const { address } = alice;
     let connections = 0;

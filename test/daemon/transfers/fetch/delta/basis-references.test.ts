@@ -1,5 +1,5 @@
-// A directory is brought up to date beside its basis: what did not change is neither copied nor written, and what somebody edits
-// meanwhile is neither lost nor taken for the new version.
+// A directory is brought up to date beside its basis: what did not change is neither copied nor written, and what
+// somebody edits meanwhile is neither lost nor taken for the new version.
 import {
   appendFileSync,
   chmodSync,

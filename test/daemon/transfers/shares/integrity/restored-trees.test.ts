@@ -1,5 +1,5 @@
-// Shared directories whose files are other files now, with the same content: from a backup, from a copy, after a remount that gave out new
-// inode numbers. And those that only look the same.
+// Shared directories whose files are other files now, with the same content: from a backup, from a copy, after a
+// remount that gave out new inode numbers. And those that only look the same.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,10 +12,10 @@ import { encodeManifest, manifestHash } from '../../../../../codec/content/manif
 import { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../../daemon/network/trackers/trust.ts';
+import { openDaemonDatabase } from '../../../../../daemon/storage/database/database.ts';
 import { OutboxTable } from '../../../../../daemon/storage/database/outbox-table.ts';
 import { SettingsTable } from '../../../../../daemon/storage/database/settings-table.ts';
 import { ShareTable } from '../../../../../daemon/storage/database/share-table.ts';
-import { openDaemonDatabase } from '../../../../../daemon/storage/database/database.ts';
 import { FileHasher } from '../../../../../daemon/storage/disk/hash.ts';
 import { HashPool } from '../../../../../daemon/storage/disk/hash-pool.ts';
 import { ShareMaintenance } from '../../../../../daemon/transfers/shares/integrity/share-maintenance.ts';

@@ -1,8 +1,9 @@
-// What the scrub reads next and how fast, and when and in which order a lost file is looked for: decisions without disk and clock.
+// What the scrub reads next and how fast, and when and in which order a lost file is looked for: decisions without disk
+// and clock.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sameFile } from '../../../../../daemon/base/system/file-identity.ts';
-import { nextToScrub, Pacer, currentScrubRate } from '../../../../../daemon/transfers/shares/integrity/scrub-plan.ts';
+import { currentScrubRate, nextToScrub, Pacer } from '../../../../../daemon/transfers/shares/integrity/scrub-plan.ts';
 import {
   CANDIDATES_MAX,
   isSearchDue,

@@ -1,5 +1,5 @@
-// Periodic check, search, scrub and repair on real files and a real store. Only the other seeders are scripted: what they send, and what
-// the user does to the file at that very moment.
+// Periodic check, search, scrub and repair on real files and a real store. Only the other seeders are scripted: what
+// they send, and what the user does to the file at that very moment.
 import {
   appendFileSync,
   chmodSync,
@@ -30,10 +30,10 @@ import type { FetchRequest } from '../../../../../daemon/network/flow/ports.ts';
 import { TrackerClient } from '../../../../../daemon/network/trackers/client.ts';
 import { Outbox } from '../../../../../daemon/network/trackers/outbox.ts';
 import { ClusterTrust } from '../../../../../daemon/network/trackers/trust.ts';
+import { openDaemonDatabase } from '../../../../../daemon/storage/database/database.ts';
 import { OutboxTable } from '../../../../../daemon/storage/database/outbox-table.ts';
 import { SettingsTable } from '../../../../../daemon/storage/database/settings-table.ts';
 import { ShareTable } from '../../../../../daemon/storage/database/share-table.ts';
-import { openDaemonDatabase } from '../../../../../daemon/storage/database/database.ts';
 import { HashPool } from '../../../../../daemon/storage/disk/hash-pool.ts';
 import { PieceFile } from '../../../../../daemon/storage/disk/piece-file.ts';
 import { nearbyFiles } from '../../../../../daemon/transfers/shares/integrity/nearby-files.ts';
