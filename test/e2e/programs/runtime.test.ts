@@ -42,7 +42,8 @@ testOrSkip(
     closeSync(fd);
     try {
       await until('it is ready', () => readFileSync(log, 'utf8').includes(' ready on '));
-      const endTampering = await tamper(tracker.pid!, 'write,fsync:error=EIO', log);
+      // Writes reach the page cache and succeed. Only then does Koffi's destructor deadlock.
+      const endTampering = await tamper(tracker.pid!, 'fsync:error=EIO', log);
       tracker.kill('SIGTERM');
       await until('it has ended', () => tracker.exitCode !== null);
       await endTampering();
