@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keptSchema } from '../cli/desktop/address/always.ts';
+import { keptSchema } from '../cli/desktop/address/permanent-page.ts';
 import { storedStallsSchema } from '../cli/desktop/notices.ts';
 import { knownWarningsSchema } from '../cli/desktop/server-warnings.ts';
 import { DOCUMENTS } from '../cli/server/documents.ts';
@@ -20,7 +20,7 @@ import { SETTINGS_FORMAT } from '../daemon/folder/rules/settings-format.ts';
 import { DAV_UPLOAD_FORMAT } from '../daemon/gateway/dav/staged-files.ts';
 import { LINK_UPLOAD_FORMAT } from '../daemon/gateway/http/link-uploads.ts';
 import { MEMBER_UPLOAD_FORMAT } from '../daemon/gateway/http/member-uploads.ts';
-import { SETTINGS } from '../daemon/storage/database/settings-store.ts';
+import { SETTINGS } from '../daemon/storage/database/settings-table.ts';
 
 const test = suite('stored formats');
 

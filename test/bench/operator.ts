@@ -98,7 +98,7 @@ const { state } = world;
 const ops = world.actor('ops');
 const everybody = { since: null, user_id: null, group_id: null };
 const leaver = state.users.get(personAt(0))!;
-const viewer = { seesPaths: () => false, isServer: () => false };
+const viewer = { seesPaths: () => false, isServer: () => false, nowMs: Date.now() };
 const once = (work: () => unknown) => () => {
   work();
   return { next: null };

@@ -184,7 +184,7 @@ async function copyGroup(
 
 /** Finds the published entries that a member's folder ignores, which a restore must serve from the archive. */
 async function ignoredInGroup({ rpc }: Job, inventory: Inventory, group_id: string): Promise<CopiedFolder['ignored']> {
-  const shown = await ask('show_folder', { group_id }).catch(nullOn());
+  const shown = await rpc('show_folder', { group_id }).catch(nullOn());
   const paths = shown?.ignored_paths.flatMap(({ path }) => (inventory.at(group_id, path) ? path : [])) ?? [];
   if (paths.length === 0) return undefined;
   let bytes = 0;

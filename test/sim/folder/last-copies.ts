@@ -1,7 +1,6 @@
 // The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member or a
 // bundle.
 import type { LoggedStep } from '../../../cluster/state/log/commit-payload.ts';
-import { listLastCopies } from '../../../cluster/state/queries/computer-queries.ts';
 import { history } from '../../../cluster/state/queries/version-queries.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import type { Change } from '../../../codec/tracker/tree-rpc.ts';

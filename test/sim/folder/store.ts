@@ -2,7 +2,7 @@
 // and reports.
 import { listContents } from '../../../cluster/state/queries/copy-queries.ts';
 import { listMembers } from '../../../cluster/state/queries/queries.ts';
-import { RETIRED_MS } from '../../../codec/limits.ts';
+import { VERSION_RETENTION_MS } from '../../../codec/limits.ts';
 import { hexOf } from '../../../daemon/base/system/hex.ts';
 import { Prng } from '../cluster/prng.ts';
 import type { Computer } from './computer.ts';
@@ -83,7 +83,7 @@ function lackingVersion(sim: Sim, store: Computer): string | undefined {
   const found = listContents(world.state, world.actor('owner'), WHOLE_GROUP).contents.find((version) => {
     const hash = hexOf(version.manifest_hash);
     const sources = sim.trackers.holdersOf(version.file_name, hash).filter((one) => serves(sim, one, hash));
-    const isExpired = sim.nowMs - (version.retired_at ?? sim.nowMs) > RETIRED_MS;
+    const isExpired = sim.nowMs - (version.retired_at ?? sim.nowMs) > VERSION_RETENTION_MS;
     return !sources.includes(store) && (version.listed || (hasRoom && !isExpired && sources.length > 0));
   });
   return found && `${found.listed ? 'the current' : 'an earlier'} version of ${found.file_name}`;

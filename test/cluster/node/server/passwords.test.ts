@@ -7,8 +7,8 @@ const test = suite('cluster/node passwords');
 
 test('repetitions of a call add no work, and no other call gets its answer', async () => {
   const passwords = new Passwords();
-  const ann = { asker: 'lab', subject: 'ann' };
-  const bob = { asker: 'lab', subject: 'bob' };
+  const ann = { lane: 'lab', subject: 'ann' };
+  const bob = { lane: 'lab', subject: 'bob' };
   const [stored, again, ofBob] = await Promise.all([ann, ann, bob].map((one) => passwords.hash('secret', one)));
   assert.equal(again, stored);
   assert.not.equal(ofBob!.salt, stored!.salt);
