@@ -1,6 +1,7 @@
 // Describes whether the server stores a group.
-import { describeStoreProblem } from '../../codec/causes/store-problems.ts';
+
 import type { GroupStoreStatus, StoreProblem } from '../../codec/tracker/store-api.ts';
+import { describeStoreProblem } from './store-problems.ts';
 
 export function storedSentence(groupId: string, stored: GroupStoreStatus, problem?: StoreProblem): string {
   if (problem) return `Storing is turned on for ${groupId}. ${describeStoreProblem(problem).text}`;

@@ -1,8 +1,8 @@
 // Every group, with its size and whether the server has its files.
 import { useState } from 'preact/hooks';
-import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { OperatorGroup } from '../../../codec/tracker/operator-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { describeStoreProblem } from '../../render/store-problems.ts';
 import { rpc } from '../api/server.ts';
 import { groupLabel, groupName, personLabel } from '../state/names.ts';
 import { ActionButton, ActionDialog } from './action.tsx';

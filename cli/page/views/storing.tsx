@@ -1,7 +1,7 @@
 // The line that shows whether the server stores a team group, and the owner's switch.
 import { useState } from 'preact/hooks';
-import { describeStoreProblem } from '../../../codec/causes/store-problems.ts';
 import type { GroupStoreStatus } from '../../../codec/tracker/store-api.ts';
+import { describeStoreProblem } from '../../render/store-problems.ts';
 import { RequestError, rpc } from '../api/server.ts';
 import { groupLabel, personName } from '../state/names.ts';
 import { type Group, refreshGroups } from '../state/page-state.ts';

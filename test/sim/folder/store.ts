@@ -35,6 +35,9 @@ export function lateStoreScenarioOf(seed: number, base: Scenario): Scenario {
     ...before.map(ofStore),
     ...Array.from({ length: 16 }, () => actionOf(prng.pick(WORK), prng.int(0, 1))),
     ofStore('rest'),
+    // Both members archive this one.
+    ofStore('removeInGroup'),
+    ofStore('rest'),
     ...(prng.chance(0.6) ? [ofStore('ignoreInGroup')] : []),
     ...after.map(ofStore),
     ...base.actions.slice(0, prng.int(0, 8)).map((action) => ({ ...action, computer: action.computer % 2 })),

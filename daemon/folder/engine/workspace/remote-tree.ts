@@ -1,5 +1,6 @@
 // Writes an entry of the group's tree into its row.
 
+import { hasCause } from '../../../../codec/causes/causes.ts';
 import { isIdentical, isLostCopy, isSame, type Remote, type Row } from '../../core/entries.ts';
 import { stateAfterLoss } from '../../core/steps.ts';
 import type { Workspace } from './workspace.ts';
@@ -15,7 +16,9 @@ export function setRemote({ trees }: Workspace, path: string, remote: Remote | n
       ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
       : row.marks.incoming;
   const state = remote ? 'dirty' : stateAfterLoss({ ...row, remote });
-  const doubt = remote && maySupersede(remote, row) && ({ unverified: true } as const);
+  // A member may have published the store's unlisted version, or its successor, since the trackers were asked.
+  const isUnlisted = hasCause(row.problem, 'only_in_store');
+  const doubt = (isUnlisted || (remote && maySupersede(remote, row))) && ({ unverified: true } as const);
   trees.update(path, { remote, marks: { ...row.marks, incoming, ...doubt }, state });
 }
 

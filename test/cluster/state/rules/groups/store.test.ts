@@ -73,6 +73,23 @@ test('a new team group is stored unless its creator declines, and the state surv
   assert.is(storedIn(world).private, 'on');
 });
 
+test('members read a problem until the store has every file, and while it is offline', () => {
+  const { world, ann, store } = firm();
+  const problem = () => listMembers(world.state, world.actor('bob'), { ...G, ...ALL }).store_problem;
+  assert.is(problem(), undefined);
+  ann.commit([ann.put('a.txt')]);
+  store.commit([], { hold: ['a.txt'] });
+  safety.is(problem(), 'behind', 'it has applied no revision yet');
+  store.pull();
+  store.commit([]);
+  assert.is(problem(), undefined);
+  ann.commit([ann.put('b.txt')]);
+  safety.is(problem(), 'behind');
+  const { id, epoch } = world.state.sessionsByFingerprint.get(fingerprintOf('store'))!;
+  ok(world.runCluster('expire', { sessions: [{ session: id, epoch }] }));
+  safety.is(problem(), 'offline');
+});
+
 test('while registration is open, a group waits for the cluster key, once', () => {
   const { world } = firm({ isClosed: false });
   ok(world.run('ann', 'store_group', { ...G, on: true }));

@@ -1,5 +1,5 @@
 // The words for a stored group that the server cannot serve whole, for the page and the command line.
-import type { StoreProblem } from '../tracker/store-api.ts';
+import type { StoreProblem } from '../../codec/tracker/store-api.ts';
 
 interface StoreProblemText {
   readonly title: string;
