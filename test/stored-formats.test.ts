@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keptSchema } from '../cli/desktop/address/permanent-page.ts';
+import { permanentPageSchema } from '../cli/desktop/address/permanent-page.ts';
 import { storedStallsSchema } from '../cli/desktop/notices.ts';
 import { knownWarningsSchema } from '../cli/desktop/server-warnings.ts';
 import { DOCUMENTS } from '../cli/server/documents.ts';
@@ -42,7 +42,7 @@ const PROGRAM_FORMATS = {
 const SCHEMAS = {
   'daemon-settings': { entries: SETTINGS },
   'server-files': { entries: DOCUMENTS },
-  'permanent-page': keptSchema,
+  'permanent-page': permanentPageSchema,
   'desktop-stalls': storedStallsSchema,
   'desktop-warnings': knownWarningsSchema,
 };

@@ -16,7 +16,7 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ["a login code outlives its maker's session", ACCESS, "terms.session === '' ||", 'true ||'],
   ['a login code outlives the password', ACCESS, 'terms.user.password.version <= terms.index', 'true'],
   ["a drive's password change makes a login code", ACCOUNTS, "gateway?.kind === 'browser'", 'gateway !== null'],
-  ["any browser's password change makes a login code", ACCOUNTS, 'isProtected(tx.state, user) || proof.isByClusterKey', 'true'],
+  ["any browser's password change makes a login code", ACCOUNTS, 'isSecondFactorRequired(tx.state, user) || proof.isByClusterKey', 'true'],
   ['a login code outlives a restore', 'cluster/state/rules/gateway/links.ts', 'tx.state.factors.allCodes()', '[]'],
   ["an earlier app's verdict counts", PROOFS, 'code?.version !== app.version || code.match', 'code === undefined || code.match'],
   ['a code of two steps ago counts', 'codec/auth/one-time-code.ts', '[-1, 0, 1]', '[-2, -1, 0, 1]'],
@@ -27,8 +27,8 @@ const BUGS: readonly (readonly [name: string, file: string, find: string, replac
   ['a recovery code works at two trackers', PROOFS, 'Boolean(app.recoveryHashes[match])', 'true'],
   ['a login code works twice', PROOFS, 'state.factors.spendCode(loginCode);', ''],
   // Ten wrong codes block the app.
-  ['the right code passes a block', PROOFS, ' && !isBlocked(app) :', ' :'],
-  ['a recovery code lifts a block', PROOFS, 'if (!isBlocked(app)) app.wrongCount = 0', 'app.wrongCount = 0'],
+  ['the right code passes a block', PROOFS, ' && !isAuthenticatorBlocked(app) :', ' :'],
+  ['a recovery code lifts a block', PROOFS, 'if (!isAuthenticatorBlocked(app)) app.wrongCount = 0', 'app.wrongCount = 0'],
   // WebDAV refuses the account's own password.
   ['WebDAV takes a code', PROOFS, "browser?.kind === 'webdav' &&", 'false &&'],
   // Changing the app needs the app.

@@ -132,7 +132,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a report about an overwritten write is believed',
     start: 5,
     file: `${RAFT}/log.ts`,
-    find: 'if (mark.epoch !== this.#epoch) return;',
+    find: 'if (watermark.epoch !== this.#epoch) return;',
     replace: '',
   },
   {

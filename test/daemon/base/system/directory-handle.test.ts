@@ -194,19 +194,19 @@ testOrSkip(
   () => {
     const dir = mkdtempSync(join(tmpdir(), 'mt-held-'));
     const program = `
-      const { DirectoryHandle, Descent } = await import(${JSON.stringify(new URL('../../../../daemon/base/system/directory-handle.ts', import.meta.url).href)});
+      const { DirectoryHandle, PathResolver } = await import(${JSON.stringify(new URL('../../../../daemon/base/system/directory-handle.ts', import.meta.url).href)});
       const { readFileSync, mkdirSync, writeFileSync, chmodSync, constants } = await import('node:fs');
       process.chdir(${JSON.stringify(dir)});
       mkdirSync('own/sub', { recursive: true });
       writeFileSync('own/sub/file', 'content');
       const held = await DirectoryHandle.open('own');
       const file = await held.openFile('sub/file', constants.O_RDONLY);
-      console.log(held.root, await file.readFile('utf8'), readFileSync(new Descent(held.root).at('sub/file'), 'utf8'));
+      console.log(held.root, await file.readFile('utf8'), readFileSync(new PathResolver(held.root).at('sub/file'), 'utf8'));
       await file.close();
       chmodSync('own/sub', 0o777);
-      console.log(readFileSync(new Descent(held.root).at('sub/file'), 'utf8'), (await DirectoryHandle.open('own/sub')).path);
+      console.log(readFileSync(new PathResolver(held.root).at('sub/file'), 'utf8'), (await DirectoryHandle.open('own/sub')).path);
       chmodSync('.', 0o750);
-      try { new Descent(held.root).at('sub/file') } catch (error) { console.log(error.message) }
+      try { new PathResolver(held.root).at('sub/file') } catch (error) { console.log(error.message) }
       chmodSync('.', 0o777);
       await DirectoryHandle.open('own').catch((error) => console.log(error.message));`;
     const script = 'mount -t tmpfs none /proc && exec "$@"';
