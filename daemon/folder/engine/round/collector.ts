@@ -110,12 +110,12 @@ async function withoutDuplicates({ space, archive, destroyer }: Deps, all: reado
     left.push(...twins.filter((one) => one !== first && !gone.includes(one)));
     if (!first) continue;
     const merged = [first, ...gone].map(({ file }) => file);
-    const fate = (['unreceived', 'retired', 'evicted'] as const).find((one) =>
+    const disposition = (['unreceived', 'retired', 'evicted'] as const).find((one) =>
       merged.some((file) => file.disposition === one),
     )!;
     const file = {
       ...first.file,
-      fate,
+      disposition,
       archivedAtMs: merged.reduce((latest, one) => Math.max(latest, one.archivedAtMs), 0),
     };
     archived.put(file);
