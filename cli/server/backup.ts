@@ -93,6 +93,8 @@ interface Restored {
   readonly counts: string;
   readonly alone: boolean;
   readonly suspended_links: number;
+  /** What the restore has undone. Empty if the tracker joins others, which have the later changes. */
+  readonly access_steps: readonly string[];
   /** Set if the backup's state differs from a replay of its log. */
   readonly warning?: string;
   /** The server's part. It is absent in a backup of `mt trackerd backup`. */
@@ -178,7 +180,7 @@ export function requireNoServerData(): void {
 }
 
 function remainingSteps(
-  { server, alone, suspended_links }: Restored,
+  { server, alone, suspended_links, access_steps }: Restored,
   options: ServerOptions,
   here: RunningDaemonInfo | null,
   files: RestoredFiles | undefined,
@@ -215,9 +217,9 @@ function remainingSteps(
           `Resume the links that show later content or take uploads (${suspended_links} suspended), if they are still wanted: mt link <group_id> lists them, and --resume <link_id> resumes one.`,
         ]),
     'Browsers log in again, and WebDAV apps need new app passwords.',
-    'Repeat what has withdrawn access since the backup: removals, suspensions, roles, passwords, revoked links and invitations, purges.',
+    ...access_steps,
+    'Repeat what else has withdrawn access since the backup: removals from groups, roles, passwords, revoked links and invitations, purges.',
     'Retire again each computer that was retired since the backup, such as a stolen one. Until then it has its access back.',
-    'Second factors are as they were then too: an app that was set up since is missing, and used recovery codes work again.',
   ];
 }
 

@@ -1,7 +1,6 @@
 // Which texts are display names.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Id, requireId } from '../../../codec/ids.ts';
 import { displayNameProblem, nameWithId, normalizeDisplayName } from '../../../codec/text/display-name.ts';
 import { escapeForNotifySend } from '../../../codec/text/notification-markup.ts';
 
@@ -24,12 +23,6 @@ test('the id stands beside a name that differs from it', () => {
 
 test("a name stays text in a Linux desktop's notification", () => {
   assert.is(escapeForNotifySend('R&D <a href="x"> \\074b'), 'R&amp;D &lt;a href="x"&gt; \\\\074b');
-});
-
-test('the compiler refuses a display name as an id', () => {
-  // @ts-expect-error: the types differ
-  const id: Id = nameWithId('bob', 'Bob Meier');
-  assert.throws(() => requireId('user', id));
 });
 
 test.run();

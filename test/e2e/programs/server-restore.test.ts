@@ -110,6 +110,7 @@ async function story(homes: Homes, add: (name: string, netns?: string) => Comput
       `2 users, 1 group[\\s\\S]*${homes.address(10)}:5353[\\s\\S]*mt login ann\n.*mt sync lab [\\s\\S]*1 suspended`,
     ),
   );
+  assert.match(said[0]!, /suspension and removal .* is undone.*: ann, bob\.[\s\S]*--second-factor required/);
   homes.move('dave', 30, 10);
   said.push(await next.text('server', 'start'), await joinHere(next), await next.text('sync', 'lab', 'Team'));
   safety.not.match(said.join(), /create_group|Make a group/);
