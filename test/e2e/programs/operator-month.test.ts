@@ -336,7 +336,7 @@ async function audit({ ann }: Firm): Promise<void> {
   const [download] = await Promise.all([ann.page.waitForEvent('download'), ann.follow('Download')]);
   const csv = readFileSync(await download.path(), 'utf8');
   const month =
-    /dora joined projects.*ann reset the password of dora.*ann suspended bob.*ann made dora the owner of private/s;
+    /ann admitted dora to projects as member.*ann reset the password of dora.*ann suspended bob.*ann made dora the owner of private/s;
   assert.match(csv, month);
   assert.match(csv, /,head,,,\d+:\w+,\r\n$/);
   safety.not.match(csv, 'confidential', 'ann is in neither group');
