@@ -13,7 +13,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, relative } from 'node:path';
+import nativePaths, { dirname } from 'node:path';
 import { fingerprintOf, makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { isLoopback, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -50,8 +50,10 @@ export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string)
 }
 
 /** Throws INVALID_ARGUMENT if the key file is inside the data directory. */
-export function requireKeyOutside(path: string, dataDir: string): void {
-  if (relative(dataDir, path).startsWith('..')) return;
+export function requireKeyOutside(path: string, dataDir: string, paths: typeof nativePaths = nativePaths): void {
+  // On Windows, the result is absolute if the key is on another drive.
+  const fromData = paths.relative(dataDir, path);
+  if (fromData.split(paths.sep)[0] === '..' || paths.isAbsolute(fromData)) return;
   throw new MtError(
     'INVALID_ARGUMENT',
     `The cluster key ${path} must not be inside the data directory`,
