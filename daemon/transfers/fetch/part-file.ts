@@ -101,7 +101,9 @@ async function copyPieces(file: PieceFile, to: FileHandle): Promise<void> {
       const position = begin + done;
       const size = Math.min(COPY_SIZE, pieceSize - done);
       await file.read(into.subarray(0, size), position);
-      await to.write(into, 0, size, position);
+      for (let written = 0; written < size; ) {
+        written += (await to.write(into, written, size - written, position + written)).bytesWritten;
+      }
     }
   }
 }

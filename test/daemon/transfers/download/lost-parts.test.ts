@@ -13,7 +13,9 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openDaemonDatabase } from '../../../../daemon/storage/database/database.ts';
@@ -148,6 +150,28 @@ test('deleted while it runs, with its directory, which is made again: nothing th
   await until('it goes on', () => bob.row('file')?.state !== 'paused');
   assert.ok(done(bob) >= before);
   await isComplete(context);
+});
+
+test('deleted while it runs: it is restored whole although the disk makes short writes', async (context) => {
+  const { alice, bob, part, content } = context;
+  await halfDone(context);
+  await using probe = await open(import.meta.filename);
+  const prototype = Object.getPrototypeOf(probe);
+  const { write } = prototype;
+  const SIZE_MAX = 10_000;
+  const short = mock.method(prototype, 'write', function (this: FileHandle, ...args: unknown[]) {
+    return write.apply(this, Number(args[2]) > SIZE_MAX ? args.with(2, SIZE_MAX) : args);
+  });
+  try {
+    rmSync(part);
+    await alice.start();
+    alice.plane.limits({ up: 0, down: null });
+    await until('it is complete', () => bob.row('file')?.state === 'complete');
+  } finally {
+    short.mock.restore();
+  }
+  assert.ok(short.mock.calls.some((call) => Number(call.arguments[2]) > SIZE_MAX));
+  assert.ok(bob.read('file').equals(content));
 });
 
 test('deleted while it runs, with a link in the place of its directory: nothing is written where that leads', async (context) => {
