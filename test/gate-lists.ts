@@ -181,6 +181,8 @@ export const ALONE = files(
   // For another reason: they use dist/packages, which other files rebuild.
   'e2e/programs/windows-icon',
   'e2e/programs/desktop-journey',
+  // It rebuilds dist/, which invalidates the code caches that another file checks.
+  'build',
 );
 /** Begun first, so that none of them is left alone at the end. */
 export const LONGEST = files(
