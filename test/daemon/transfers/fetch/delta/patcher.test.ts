@@ -48,7 +48,7 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
       const bytesOf = (piece: number) => after.subarray(piece * pieceSize, (piece + 1) * pieceSize);
       let received = 0;
       const links = {
-        describe: async (piece: number) =>
+        requestSignatures: async (piece: number) =>
           encodeSignatures(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
         receive: async (piece: number, into: Buffer, parts: PieceRanges) => {
           // Who is given up may still write there.

@@ -81,7 +81,7 @@ test('whoever hashes the whole is waited for, so that nothing is read twice', as
   const gained: number[] = [];
   const passing = runPiecePipeline(guesses, {
     pool,
-    file: { place: () => ({ size: PIECE }) } as never,
+    file: { locate: () => ({ size: PIECE }) } as never,
     read: async () => true,
     check: async () => true,
     onGained: (piece, _slot, done) => {
