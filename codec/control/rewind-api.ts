@@ -1,5 +1,4 @@
 // The control API for rewinds and named snapshots.
-import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
@@ -7,8 +6,19 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
+import * as v from 'valibot';
 
 const pathsSchema = v.array(v.string());
+
+/** What a new snapshot lacks of this computer's files. Each list has the first paths, and is absent if empty. */
+const snapshotGapsSchema = v.strictObject({
+  unpublished: v.optional(pathsSchema),
+  ignored: v.optional(pathsSchema),
+  ignored_count: v.optional(countSchema),
+  /** The directories of folders that could not be scanned. */
+  unscanned: v.optional(pathsSchema),
+});
+export type SnapshotGaps = v.InferOutput<typeof snapshotGapsSchema>;
 
 const rewoundSchema = v.strictObject({
   /** The revision that the requested moment resolves to, and the tree's revision before the rewind. */
@@ -67,7 +77,7 @@ export const rewindApi = {
   ),
   /** Sets the archive's size limit. null restores the default. */
   limit_archive: change({ ...groupFields, bytes: v.nullable(countSchema) }),
-  snapshot: change(snapshotFields, snapshotRowSchema),
+  snapshot: change(snapshotFields, v.strictObject({ ...snapshotRowSchema.entries, ...snapshotGapsSchema.entries })),
   /** Returns the request's arrival time in Unix ms, by the leader's clock, which dates all changes. */
   tracker_time: read({}, v.strictObject({ now: countSchema })),
   /** Lists only the names. Unlike `list_snapshots`, it does not read the snapshots. */

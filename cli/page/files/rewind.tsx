@@ -1,4 +1,5 @@
 // Rewinds the group after a preview of the effect, and lists and takes snapshots.
+
 import { useEffect, useState } from 'preact/hooks';
 import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import type { Id } from '../../../codec/ids.ts';
@@ -13,6 +14,7 @@ import { attempt, showErrorNotice, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
+import { snapshotNotes, snapshotWarnings } from '../../render/snapshot-gaps.ts';
 
 interface RewindProps {
   readonly groupId: Id;
@@ -118,8 +120,13 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
   const refresh = () => rpc('list_snapshots', { group_id }).then(setAnswer, setProblem);
   useEffect(() => void refresh(), []);
   const [name, setName] = useState<string | null>(null);
+  const [gaps, setGaps] = useState<readonly string[]>([]);
   const take = async () => {
-    if (await attempt(() => rpc('snapshot', { group_id, name: name! }))) setName(null);
+    await attempt(async () => {
+      const taken = await rpc('snapshot', { group_id, name: name! });
+      setGaps([...snapshotWarnings(taken), ...snapshotNotes(taken)]);
+      setName(null);
+    });
     await refresh();
   };
   if (answer === null) return <Loading problem={problem} />;
@@ -136,6 +143,7 @@ export function Snapshots({ groupId: group_id, canEdit }: { groupId: Id; canEdit
           </button>
         )}
       </div>
+      {gaps.length > 0 && <p role="status">{gaps.join(' ')}</p>}
       <ul class="cards">
         {answer.snapshots.map((row) => (
           <li key={row.name}>

@@ -14,6 +14,7 @@ import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
+import { publishForSnapshot } from '../base/local-changes.ts';
 
 export function rewindHandlers({
   client,
@@ -54,7 +55,7 @@ export function rewindHandlers({
       await modes.requireReceiver(group_id).engine.store({ archiveLimitBytes: bytes ?? undefined });
       return {};
     },
-    ...snapshotHandlers(client),
+    ...snapshotHandlers(client, folders),
     tracker_time: async (params, { signal }) => {
       const wait = callOptions(params, signal);
       const requestedAtMs = performance.now();
@@ -95,6 +96,7 @@ export function rewindHandlers({
 
 export function snapshotHandlers(
   client: ControlContext['client'],
+  folders?: ControlContext['folders'],
 ): Pick<Handlers<ControlApi>, 'snapshot' | 'list_snapshots'> {
   const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
     for (;;) {
@@ -104,8 +106,14 @@ export function snapshotHandlers(
   };
   return {
     snapshot: async ({ group_id, name, ...rest }, { signal }) => {
+      // A daemon that has just started may not have opened its folders yet.
+      const unstarted = (await folders?.unstarted())?.records.filter(({ groupId }) => groupId === group_id) ?? [];
+      const engines = folders?.of(group_id).map(({ engine }) => engine) ?? [];
+      const gaps = await publishForSnapshot(engines, signal, rest.timeout_ms);
+      if (unstarted.length > 0) gaps.unscanned = unstarted.map(({ path }) => path);
+      if (signal.aborted) throw new MtError('CANCELLED', 'No snapshot was taken');
       await client.command('create_snapshot', { group_id, name }, callOptions(rest));
-      return describe(group_id, name, callOptions(rest, signal));
+      return { ...(await describe(group_id, name, callOptions(rest, signal))), ...gaps };
     },
     list_snapshots: async ({ group_id, ...rest }, { signal }) => {
       const wait = callOptions(rest, signal);

@@ -1,0 +1,17 @@
+// Sentences about what a new snapshot lacks, for `mt snapshot` and the page.
+import type { SnapshotGaps } from '../../codec/control/rewind-api.ts';
+
+export function snapshotWarnings({ unpublished, unscanned = [] }: SnapshotGaps): string[] {
+  const warnings = unscanned.map((path) => `${path} is not syncing, so the snapshot may lack its latest changes.`);
+  if (unpublished)
+    warnings.push(
+      `The snapshot lacks this computer's unpublished changes, such as those of: ${unpublished.join(', ')}.`,
+    );
+  return warnings;
+}
+
+export function snapshotNotes({ ignored, ignored_count = 0 }: SnapshotGaps): string[] {
+  if (!ignored) return [];
+  const more = ignored_count > ignored.length ? ` and ${ignored_count - ignored.length} more` : '';
+  return [`The snapshot leaves out what this computer ignores: ${ignored.join(', ')}${more}.`];
+}
