@@ -1,21 +1,26 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { MtError } from '../../codec/errors.ts';
+import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { describeFinding, firstSyncWarnings } from '../render/first-sync.ts';
 import { topFolderText } from '../render/top-folder.ts';
 
 export default class TopFolder extends BaseCommand {
   static override description =
     `Lets your team groups appear in one directory. Each gets a synced folder there, also those that you join later. Without arguments, it shows the top folder and the groups that wait.
 
-A group waits if it is larger than 1 GiB, if it does not fit on the disk, or if somebody added you who may edit none of your other groups. mt sync with a directory accepts it.
+A group waits if it is larger than 1 GiB, if it does not fit on the disk, or if somebody added you who may edit none of your other groups. It also waits if the directory that you choose has a copy of its folder, or a directory with its name. mt sync with a directory accepts it.
 
-A group that has or had a folder on this computer is left alone. Files in the top folder itself do not sync. If you move the top folder, run the command again with the new path.`;
+A group that has or had a folder on this computer is left alone. Files in the top folder itself do not sync. You can rename a group's directory.
+
+To move the top folder, use --move. Moving it to another disk by hand can delete its files for everybody.`;
   static override examples = [
     'mt top_folder ~/Acme',
     { description: 'Show the groups that wait:', command: 'mt top_folder' },
+    { description: 'Move it with its folders:', command: 'mt top_folder /mnt/data/Acme --move' },
     { description: 'Let larger groups arrive unasked:', command: 'mt top_folder --ask-above 20G' },
   ];
   static override args = {
@@ -23,6 +28,7 @@ A group that has or had a folder on this computer is left alone. Files in the to
   };
   static override flags = {
     'ask-above': Flags.string({ description: 'Larger groups wait; "none" for no limit', helpValue: 'SIZE' }),
+    move: Flags.boolean({ description: "Move the groups' folders to the directory, also on another disk" }),
     off: Flags.boolean({ description: 'No more groups appear. The folders keep syncing' }),
   };
   static override errors = [...CHANGE_ERRORS, 'PATH_NOT_FOUND', 'PERMISSION', 'DISK_FULL'] as const;
@@ -33,16 +39,45 @@ A group that has or had a folder on this computer is left alone. Files in the to
     const limit = flags['ask-above'];
     if (flags.off && (args.directory !== undefined || limit !== undefined))
       throw new MtError('USAGE', '--off takes neither a directory nor --ask-above');
+    if (flags.move && args.directory === undefined)
+      throw new MtError('USAGE', '--move needs a directory', 'For example: mt top_folder /mnt/data/Acme --move');
     const change = {
+      ...(flags.move && { move: true }),
       ...(flags.off && { path: null }),
       ...(args.directory !== undefined && { path: this.absolutePath(args.directory) }),
       ...(limit !== undefined && { ask_above: meansNoLimit(limit) ? null : parseSize('--ask-above', limit) }),
     };
     if (Object.keys(change).length === 0) {
       const shown = await this.rpc('show_top_folder', { is_current: true });
-      return this.printResult(shown, () => topFolderText(shown));
+      const text = await this.#describe(shown);
+      return this.printResult(shown, () => text);
     }
     const top = await this.rpc('set_top_folder', change, { unbounded: true });
-    this.done(top, flags.off ? 'No more groups appear by themselves. Your folders keep syncing.' : topFolderText(top));
+    this.done(
+      top,
+      flags.off ? 'No more groups appear by themselves. Your folders keep syncing.' : await this.#describe(top),
+    );
+    if (flags.move) this.note("Files that are in no group's folder have not been moved.");
+  }
+
+  async #describe(top: TopFolderStatus): Promise<string> {
+    const comparisons = new Map<string, string[]>();
+    for (const { group_id, directory } of this.globals.json ? [] : top.waiting)
+      if (directory) comparisons.set(group_id, await this.#compare(group_id, directory.path));
+    return topFolderText(top, comparisons);
+  }
+
+  /** Returns lines that compare a directory with a group, and count what syncing it would publish. */
+  async #compare(group_id: string, path: string): Promise<string[]> {
+    try {
+      const { first } = await this.rpc('preview_sync', { group_id, path }, { unbounded: true });
+      if (!first?.files) return [`${path} has no files to publish.`];
+      const comparison = await this.rpc('compare_directory', { group_id, path }, { unbounded: true });
+      const counts = comparison.findings.map((finding) => describeFinding(finding, comparison).title);
+      return [`Your files there: ${counts.join(', ')}.`, ...firstSyncWarnings(group_id, path, first, comparison)];
+    } catch (error) {
+      if (!isMtError(error) || error.code === 'INTERRUPTED') throw error;
+      return [`${path} could not be compared with the group. ${error.message}.`];
+    }
   }
 }

@@ -44,7 +44,7 @@ export class ArrivalNotifier {
  * @param announced the previous call's list.
  */
 export function arrivalNotices(
-  { path, state, arrived, waiting, loose }: TopFolderStatus,
+  { path, state, arrived, waiting, loose, renamed = [] }: TopFolderStatus,
   announced: readonly string[],
 ): { due: string[]; announced: string[] } {
   if (state !== 'ok') return { due: [], announced: [...announced] };
@@ -52,6 +52,10 @@ export function arrivalNotices(
   // A daemon that has just started lists no waiting group yet, so only loose files are forgotten once they are gone.
   const known = new Set(announced.filter((key) => !key.startsWith(LOOSE) || loose.includes(key.slice(LOOSE.length))));
   const isNew = (key: string): boolean => !known.has(key) && known.add(key).has(key);
+  const renames = renamed
+    .map(({ group_id, from, path }) => ({ group_id, from: basename(from), to: basename(path) }))
+    .filter(({ group_id, from, to }) => from !== to && isNew(`renamed ${group_id} ${from}/${to}`));
+  for (const { group_id, to } of renames) known.add(`arrived ${group_id} ${to}`);
   const names = arrived
     .filter((folder) => isNew(`arrived ${folder.group_id} ${basename(folder.path)}`))
     .map((folder) => basename(folder.path));
@@ -60,6 +64,7 @@ export function arrivalNotices(
     .filter(({ group_id, cause }) => isNew(`waiting ${group_id} ${cause}`));
   const hasNewLoose = loose.filter((name) => isNew(LOOSE + name)).length > 0;
   const due = [
+    ...renames.map(({ from, to }) => `${from} is now called ${to} on this computer, and keeps syncing.`),
     ...(names.length > LISTED_MAX
       ? [`${names.length} groups have appeared in your folder ${top}.`]
       : names.map((name) => `${name} has appeared in your folder ${top}.`)),
@@ -73,5 +78,7 @@ export function arrivalNotices(
 
 function waitingText(group: WaitingGroup): string {
   const name = nameWithId(group.group_id, group.display_name);
+  if (group.cause === 'directory')
+    return `${name} does not sync yet. Open mini-torrent to choose between your existing folder and a new one.`;
   return `${name} is not on this computer yet. ${whyWaiting(group)}. Open mini-torrent to get it.`;
 }

@@ -23,13 +23,18 @@ const SHAPES: Readonly<Record<DesktopState, IconShape>> = {
 interface Extras {
   /** The daemon's next response is overdue, so "Up to date" may no longer be true. */
   readonly isStale?: boolean;
+  /** The groups that wait for the user to choose their directories. */
+  readonly undecided?: readonly string[];
   readonly update?: Update | null;
   /** For an operator: the server's warnings. */
   readonly serverTitles?: readonly string[];
 }
 
-export function iconViewOf(observation: Observation, { isStale, update, serverTitles = [] }: Extras = {}): IconView {
-  const summary = summarize(observation);
+export function iconViewOf(
+  observation: Observation,
+  { isStale, undecided, update, serverTitles = [] }: Extras = {},
+): IconView {
+  const summary = summarize(observation, undecided);
   const { state, text } =
     isStale && summary.state === 'up_to_date' ? ({ state: 'syncing', text: 'Checking' } as const) : summary;
   const folders = foldersOf(observation);

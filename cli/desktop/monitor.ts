@@ -17,7 +17,7 @@ import type { MenuAction } from './icon/messages.ts';
 import { StatusIcon } from './icon/status-icon.ts';
 import { iconViewOf } from './menu.ts';
 import { Notices } from './notices.ts';
-import { observeDaemon } from './observe.ts';
+import { observeDaemon, undecidedGroups } from './observe.ts';
 import { RestartBackoff } from './restarts.ts';
 import { ServerWatch } from './server-watch.ts';
 import { foldersOf, type Observation } from './status.ts';
@@ -86,7 +86,7 @@ export class Monitor {
       if (observation === null || this.#closed.signal.aborted) return;
       const isSetUp = await notices.isSetUp(observation);
       // Before set-up, the icon shows that there is no folder yet.
-      this.#show(isSetUp ? observation : []);
+      this.#show(isSetUp ? observation : [], await undecidedGroups(this.#rpc, observation));
       if (isSetUp) for (const text of notices.stalls(observation, this.#awayAtMs)) this.#icon.warn(text);
       if (this.#awayAtMs !== null) this.#server.repeatSince(this.#awayAtMs);
       this.#awayAtMs = null;
@@ -99,9 +99,11 @@ export class Monitor {
     }
   }
 
-  #show(observation: Observation): void {
+  #show(observation: Observation, undecided: readonly string[]): void {
     const show = (isStale: boolean): void =>
-      this.#icon.show(iconViewOf(observation, { isStale, update: this.#update, serverTitles: this.#server.titles }));
+      this.#icon.show(
+        iconViewOf(observation, { isStale, undecided, update: this.#update, serverTitles: this.#server.titles }),
+      );
     show(false);
     clearTimeout(this.#staleTimer);
     this.#staleTimer = setTimeout(show, STALE_MS, true);

@@ -28,3 +28,9 @@ async function withBlockedNetwork(rpc: DaemonRpc, folders: readonly FolderRow[])
   const problem = { file: null, code: error!.code, ...pickReason(error!) };
   return folders.map((one) => (one.status === 'offline' ? { ...one, troubles: [problem, ...one.troubles] } : one));
 }
+
+/** Returns the groups that wait beside an existing directory, which their user may believe to be syncing. */
+export async function undecidedGroups(rpc: DaemonRpc, observation: Observation): Promise<string[]> {
+  const top = typeof observation === 'string' ? null : await rpc('show_top_folder', {}).catch(() => null);
+  return top?.waiting.filter(({ directory }) => directory).map(({ group_id }) => group_id) ?? [];
+}

@@ -2,7 +2,7 @@
 import type { FolderRow } from '../../codec/control/folder-api.ts';
 import type { DaemonRpc } from '../client/folders.ts';
 import { type IconState, iconOfPage } from './address/permanent-page.ts';
-import { observeDaemon } from './observe.ts';
+import { observeDaemon, undecidedGroups } from './observe.ts';
 import { type DesktopState, foldersOf, summarize } from './status.ts';
 import { findUpdate, type Update } from './update.ts';
 
@@ -16,7 +16,7 @@ interface Report {
 
 export async function reportStatus(rpc: DaemonRpc, socket: string): Promise<Report> {
   const observation = await observeDaemon(rpc);
-  const { state, text } = summarize(observation);
+  const { state, text } = summarize(observation, await undecidedGroups(rpc, observation));
   const folders = foldersOf(observation).map(({ group_id, path, status }) => ({ group_id, path, status }));
   // A daemon that hangs is not waited for twice.
   const update = observation === 'no_answer' ? null : await findUpdate(rpc, socket);

@@ -10,10 +10,13 @@ export function whyWaiting({
   size,
   added_by,
   error,
+  directory,
 }: Omit<WaitingGroup, 'added_by'> & { readonly added_by: string | null }): string {
   switch (cause) {
     case 'stranger':
       return `${added_by ?? 'Somebody'} has added you to it, and it has ${formatSize(size)}`;
+    case 'directory':
+      return `A folder "${directory?.path.split(/[\\/]/).at(-1)}" is there already`;
     case 'size':
       return `It has ${formatSize(size)}`;
     case 'room':
@@ -26,4 +29,8 @@ export function whyWaiting({
 export function looseFilesText(names: readonly string[]): string {
   const named = names.slice(0, LOOSE_LISTED_MAX).join(', ') + (names.length > LOOSE_LISTED_MAX ? ' and more' : '');
   return `Not in a group's folder, and so not synced: ${named}`;
+}
+
+export function leftBehindText(paths: readonly string[]): string {
+  return `Still syncing at the earlier place, where deleting a file deletes it for everybody: ${paths.join(', ')}`;
 }

@@ -1,7 +1,7 @@
 // What commands print about the top folder.
-import type { TopFolderStatus } from '../../codec/control/top-folder-api.ts';
+import type { TopFolderStatus, WaitingGroup } from '../../codec/control/top-folder-api.ts';
 import { nameWithId } from '../../codec/text/display-name.ts';
-import { looseFilesText, whyWaiting } from './arrivals.ts';
+import { leftBehindText, looseFilesText, whyWaiting } from './arrivals.ts';
 import { escapeForTerminal } from './escape.ts';
 import { formatSize } from './numbers.ts';
 import { quoteForShell } from './quoted.ts';
@@ -18,7 +18,9 @@ export function replacedFolderLines(ended: string | undefined): string[] {
       ];
 }
 
-export function topFolderText({ path, state, ask_above, folders, waiting, loose, notes }: TopFolderStatus): string {
+/** Describes the top folder. @param comparisons by group: what syncing its existing directory would do. */
+export function topFolderText(top: TopFolderStatus, comparisons?: ReadonlyMap<string, readonly string[]>): string {
+  const { path, state, ask_above, folders, waiting, loose, notes, renamed = [], left_behind } = top;
   if (path === null) return 'This computer has no top folder. Choose one: mt top_folder <directory>';
   const limit = ask_above === null ? '' : ` Groups above ${formatSize(ask_above)} wait for you.`;
   const lines =
@@ -33,10 +35,22 @@ export function topFolderText({ path, state, ask_above, folders, waiting, loose,
           ...folders.map((folder) => `  ${folder.group_id}: ${folder.path}`),
           ...waiting.flatMap((group) => [
             `${nameWithId(group.group_id, group.display_name)} waits. ${whyWaiting(group)}.`,
-            `  To get it: mt sync ${group.group_id} <directory>`,
+            ...[...(comparisons?.get(group.group_id) ?? []), ...choiceLines(group)].map((line) => `  ${line}`),
           ]),
+          ...renamed.map((rename) => `${rename.from} was renamed to ${rename.path}, and keeps syncing.`),
+          ...(left_behind
+            ? [leftBehindText(left_behind), `  To move them here: mt top_folder ${quoteForShell(path)} --move`]
+            : []),
           ...(loose.length > 0 ? [looseFilesText(loose)] : []),
           ...notes,
         ];
   return lines.map((line) => escapeForTerminal(line)).join('\n');
+}
+
+function choiceLines({ group_id, directory }: WaitingGroup): string[] {
+  if (!directory) return [`To get it: mt sync ${group_id} <directory>`];
+  return [
+    `To get it in a new directory: mt sync ${group_id} ${quoteForShell(directory.new_path)}`,
+    `To use the existing one: mt sync ${group_id} ${quoteForShell(directory.path)}`,
+  ];
 }

@@ -1,4 +1,6 @@
 // The control API for rewinds and named snapshots.
+
+import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, idSchema } from '../ids.ts';
@@ -6,7 +8,6 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
-import * as v from 'valibot';
 
 const pathsSchema = v.array(v.string());
 

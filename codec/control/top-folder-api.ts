@@ -1,5 +1,6 @@
 // The control API for the top folder, in which an account's team groups appear, and for the server's store, which also
 // uses a top folder.
+
 import * as v from 'valibot';
 import { errorWireSchema } from '../errors.ts';
 import { countSchema, idSchema } from '../ids.ts';
@@ -18,7 +19,9 @@ const waitingGroupSchema = v.strictObject({
   /**
    * `stranger`: whoever added the user may edit none of the user's other groups. `error`: its folder could not be made.
    */
-  cause: v.picklist(['stranger', 'size', 'room', 'error']),
+  cause: v.picklist(['stranger', 'directory', 'size', 'room', 'error']),
+  /** A directory in the top folder that has the group's marker or name, and the path that a new one would get. */
+  directory: v.optional(v.strictObject({ path: v.string(), new_path: v.string() })),
   /** null: the user joined the group, or was added with the cluster key. */
   added_by: v.nullable(idSchema),
   error: v.nullable(errorWireSchema),
@@ -36,6 +39,10 @@ const topFolderSchema = v.strictObject({
   arrived: v.array(v.strictObject({ ...groupFields, path: v.string() })),
   /** The folders of `arrived`, and all others inside the top folder. */
   folders: v.array(v.strictObject({ ...groupFields, path: v.string() })),
+  /** The folders whose rename this daemon has followed since it started. Absent if none. */
+  renamed: v.optional(v.array(v.strictObject({ ...groupFields, from: v.string(), path: v.string() }))),
+  /** The directories that still sync in an earlier top folder. Absent if none. */
+  left_behind: v.optional(v.array(v.string())),
   /** The first names in the top folder that belong to no folder, and so do not sync. */
   loose: v.array(v.string()),
   /** Advice that stops nothing, such as that another program syncs the directory too. */
@@ -78,6 +85,8 @@ export const topFolderApi = {
       path: v.optional(v.nullable(pathSchema)),
       ask_above: v.optional(v.nullable(countSchema)),
       unless_set: v.optional(v.boolean()),
+      /** Also moves the folders of earlier top folders to `path`, and responds when they are there. */
+      move: v.optional(v.boolean()),
     },
     topFolderSchema,
   ),

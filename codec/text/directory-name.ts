@@ -9,8 +9,7 @@ const NAME_BYTES_MAX = 200;
  * @param taken the sibling names, compared regardless of case and normalisation.
  */
 export function safeDirectoryName(wanted: string, taken: readonly string[]): string {
-  const fold = (name: string): string => name.normalize().toUpperCase().toLowerCase();
-  const folded = new Set(taken.map(fold));
+  const folded = new Set(taken.map(foldName));
   const safe = shortened(wanted)
     .replaceAll(/[<>:"/\\|?*\p{Cc}]/gu, '_')
     // HFS+ skips invisible characters when it compares names.
@@ -19,8 +18,13 @@ export function safeDirectoryName(wanted: string, taken: readonly string[]): str
     .replace(/^(con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³])(?= *(?:\.|$))/i, '$1_');
   for (let number = 1; ; number++) {
     const name = number === 1 ? safe : `${safe} (${number})`;
-    if (!folded.has(fold(name))) return name;
+    if (!folded.has(foldName(name))) return name;
   }
+}
+
+/** Returns the form in which names are equal regardless of case and normalisation. */
+export function foldName(name: string): string {
+  return name.normalize().toUpperCase().toLowerCase();
 }
 
 function shortened(name: string): string {

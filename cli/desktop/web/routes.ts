@@ -161,7 +161,7 @@ async function forwardToDaemon(
   const params = await readJson(request);
   // A listing that is not paged has the ordinary deadline.
   const streams = 'event' in controlApi[method] && method !== 'list_files';
-  const unbounded = method === 'create_link' || method === 'preview_link';
+  const unbounded = ['create_link', 'preview_link', 'snapshot', 'set_top_folder'].includes(method);
   const options = streams ? { signal, onEvent: emitter(response) } : { signal, ...(unbounded && { unbounded }) };
   finish(response, (await daemon.rpc(method, params as never, options)) as object);
 }

@@ -5,6 +5,7 @@ import type { RewindResult } from '../../../codec/control/rewind-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import type { Moment, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { snapshotNotes, snapshotWarnings } from '../../render/snapshot-gaps.ts';
 import { type RequestError, rpc } from '../api/server.ts';
 import { Loading } from '../state/live.tsx';
 import { personLabel } from '../state/names.ts';
@@ -14,7 +15,6 @@ import { attempt, showErrorNotice, showNotice } from '../widgets/notices.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { formatWhen } from '../widgets/when.ts';
 import { warnOfSuspendedLinks } from './suspended-links.ts';
-import { snapshotNotes, snapshotWarnings } from '../../render/snapshot-gaps.ts';
 
 interface RewindProps {
   readonly groupId: Id;

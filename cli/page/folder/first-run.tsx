@@ -135,7 +135,9 @@ function FoldersStep({ groupIds }: { groupIds: readonly string[] }) {
     );
   }
   const finish = async () => {
-    const { path, notes } = await rpc('set_top_folder', { path: top });
+    const { path, notes, waiting } = await rpc('set_top_folder', { path: top });
+    if (waiting.some(({ directory }) => directory))
+      notes.push('The folders that were there already do not sync yet. The next page asks whether to use them.');
     advance({ step: 'at-login', folder: path!, note: notes.join(' ') });
   };
   return (

@@ -35,21 +35,23 @@ export interface FirstSyncFlow {
   readonly confirm: (question: Question) => Promise<boolean>;
   /**
    * Starts syncing, after a prompt if the directory has files or the group does not fit.
+   * @param isDoubtful the user has not named the directory, so going back is the prompt's main button.
    * @returns false if the user went back.
    * @throws RequestError
    */
-  readonly start: (groupId: Id, path: string) => Promise<boolean>;
+  readonly start: (groupId: Id, path: string, isDoubtful?: boolean) => Promise<boolean>;
 }
 
 export function useFirstSync(): FirstSyncFlow {
   const [open, setOpen] = useState<DialogProps | null>(null);
   const confirm = (question: Question): Promise<boolean> =>
     new Promise<boolean>((onAnswer) => setOpen({ ...question, onAnswer })).finally(() => setOpen(null));
-  const start = async (groupId: Id, path: string): Promise<boolean> => {
+  const start = async (groupId: Id, path: string, isDoubtful = false): Promise<boolean> => {
     const first = await previewWithOffer(groupId, path);
     const { remarks, selection } = first ? await whatFits(groupId, path) : { remarks: [], selection: null };
     const mustAsk = first !== null && first.files + remarks.length > 0;
-    if (mustAsk && !(await confirm({ groupId, path, first, remarks, title: `Sync ${shortPath(path)}?` }))) return false;
+    if (mustAsk && !(await confirm({ groupId, path, first, remarks, isDoubtful, title: `Sync ${shortPath(path)}?` })))
+      return false;
     await rpc('sync', { group_id: groupId, path, selection, paused: null });
     return true;
   };

@@ -1,11 +1,12 @@
 // The top folder: the groups that wait for this computer, and where new groups appear.
+
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import type { Id } from '../../../codec/ids.ts';
 import { safeDirectoryName } from '../../../codec/text/directory-name.ts';
 import { nameWithId } from '../../../codec/text/display-name.ts';
-import { looseFilesText, whyWaiting } from '../../render/arrivals.ts';
+import { leftBehindText, looseFilesText, whyWaiting } from '../../render/arrivals.ts';
 import { rpc } from '../api/server.ts';
 import { useQuery } from '../state/live.tsx';
 import { personLabel, serverName } from '../state/names.ts';
@@ -14,6 +15,7 @@ import { shortPath } from '../transfers/fetching.ts';
 import { FormDialog } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { attempt } from '../widgets/notices.tsx';
+import { useFirstSync } from './first-sync.tsx';
 import { FolderField, joinLocalPath } from './folder-field.tsx';
 
 const REFRESH_MS = 3_000;
@@ -61,7 +63,13 @@ interface WaitingProps {
 }
 
 function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
+  const firstSync = useFirstSync();
   if (waiting.length === 0) return null;
+  const syncExisting = ({ group_id, directory }: WaitingGroup) =>
+    attempt(() => firstSync.start(group_id, directory!.path, true))
+      .then(onChanged)
+      .then(refreshGroups);
+  const acceptLabel = ({ directory }: WaitingGroup): string => (directory ? 'Get it in a new folder' : 'Get it');
   const accept = ({ group_id, display_name }: WaitingGroup) =>
     attempt(() => rpc('accept_group', { group_id }), `${display_name ?? group_id} now syncs with this computer.`)
       .then(onChanged)
@@ -72,7 +80,8 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
         <div key={group.group_id} class="team-folder decision">
           <Icon name="folder" />
           <span class="name">
-            <b>{nameWithId(group.group_id, group.display_name)}</b> is not on this computer yet.
+            <b>{nameWithId(group.group_id, group.display_name)}</b>{' '}
+            {group.directory ? 'does not sync yet.' : 'is not on this computer yet.'}
             <span class="quiet">
               {whyWaiting({ ...group, added_by: group.added_by && personLabel(group.added_by) })}.
             </span>
@@ -82,6 +91,11 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
               Not now
             </button>
           )}
+          {group.directory && (
+            <button type="button" class="quiet-button" onClick={() => syncExisting(group)}>
+              Use {shortPath(group.directory.path)}
+            </button>
+          )}
           {group.cause === 'room' ? (
             <a class="quiet-button" href={hrefTo('group', group.group_id)}>
               Sync part of it
@@ -89,14 +103,15 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
           ) : (
             <button
               type="button"
-              aria-label={`Get it: ${group.display_name ?? group.group_id}`}
+              aria-label={`${acceptLabel(group)}: ${group.display_name ?? group.group_id}`}
               onClick={() => accept(group)}
             >
-              Get it
+              {acceptLabel(group)}
             </button>
           )}
         </div>
       ))}
+      {firstSync.dialog}
     </section>
   );
 }
@@ -106,11 +121,13 @@ export function TopFolderSettings() {
   const { data: answer, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
   /** null: the dialog is closed. */
   const [typed, setTyped] = useState<string | null>(null);
+  const [isMove, setIsMove] = useState(false);
   if (answer === null) return null;
-  const { path, state, waiting, loose, notes } = answer;
+  const { path, state, waiting, loose, notes, left_behind } = answer;
   const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
   const set = async (to: string | null) => {
-    if (await attempt(() => rpc('set_top_folder', { path: to }))) setTyped(null);
+    if (await attempt(() => rpc('set_top_folder', { path: to, ...(isMove && to !== null && { move: true }) })))
+      setTyped(null);
     await refresh();
   };
   return (
@@ -127,6 +144,7 @@ export function TopFolderSettings() {
               <span class="quiet">That folder cannot be found. Connect its disk, or choose its new place.</span>
             )}
             {loose.length > 0 && <span class="quiet">{looseFilesText(loose)}</span>}
+            {left_behind && <span class="quiet">{leftBehindText(left_behind.map((left) => shortPath(left)))}</span>}
             {notes.length > 0 && <span class="quiet">{notes.join(' ')}</span>}
           </span>
           {path !== null && (
@@ -149,6 +167,16 @@ export function TopFolderSettings() {
         >
           <TopFolderField path={typed} onInput={setTyped} />
           <p class="quiet">If one of your groups has no folder on this computer yet, it gets one here.</p>
+          {state === 'ok' && (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={isMove}
+                onChange={({ currentTarget }) => setIsMove(currentTarget.checked)}
+              />
+              Move my groups’ folders there too
+            </label>
+          )}
         </FormDialog>
       )}
     </>

@@ -38,7 +38,7 @@ const NO_DETAILS = {
   devices: [],
 };
 
-export function folderHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+export function folderHandlers({ client, folders, modes, top }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
       const { folder, isNew, ended } = await modes.sync(
@@ -92,6 +92,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
     },
     wait_for_folder: async ({ group_id, user_id, everyone, leave_open, timeout_ms }, { signal }) => {
       const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      await top.followRenames(callOptions({ timeout_ms }, signal));
       if (meant.length === 0) modes.requireReceiver(group_id);
       const members =
         user_id === null ? null : await client.listAll('list_members', { group_id }, { signal }).catch(() => null);

@@ -1,4 +1,5 @@
 // Control methods of `mt top_folder`, and the state of the server's store.
+
 import { existsSync } from 'node:fs';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import {
@@ -17,6 +18,7 @@ import { pathWithin } from '../../folder/disk/root.ts';
 import { rowOf } from '../../folder/engine/engine.ts';
 import { bytesAt } from '../../folder/selective-sync/fit.ts';
 import { looseNames } from '../../folder/top-folder/directories.ts';
+import { leftBehind } from '../../folder/top-folder/move.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { currentStatus } from './folders.ts';
 
@@ -29,14 +31,21 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
   const status = async (): Promise<TopFolderStatus> => {
     const records = (await folders.active()).map(({ record }) => record);
     const { setting, state, outcome } = top;
-    const roots = records.map(({ path }) => path);
+    const waiting = outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [];
+    const renamed = top.renames.followed;
+    const renaming = state === 'ok' ? top.renames.pending(setting!.path) : [];
+    const offered = waiting.flatMap(({ directory }) => directory ?? []);
+    const roots = [...records, ...renaming, ...offered].map(({ path }) => path);
+    const left = state === 'ok' ? leftBehind(folders.all, setting!.path).map(({ record }) => record.path) : [];
     const loose = state === 'ok' ? await looseNames(setting!.path, roots) : [];
     const otherSync = state === 'ok' ? otherSyncAt(setting!.path) : null;
     return {
       path: setting?.path ?? null,
       ask_above: setting ? setting.askAboveBytes : ASK_ABOVE_DEFAULT,
       state,
-      waiting: outcome?.waiting.filter(({ group_id }) => !hasFolder(group_id)) ?? [],
+      waiting,
+      ...(renamed.length > 0 && { renamed }),
+      ...(left.length > 0 && { left_behind: left }),
       arrived: records.filter(({ isArrived }) => isArrived).map(({ groupId, path }) => ({ group_id: groupId, path })),
       folders: records
         .filter(({ isArrived, path }) => isArrived || (setting !== null && pathWithin(setting.path, path) !== null))
@@ -74,8 +83,8 @@ export function topFolderHandlers({ client, folders, top }: ControlContext): Top
       if (is_current) await top.check(callOptions(rest, signal));
       return await status();
     },
-    set_top_folder: async ({ path, ask_above, unless_set, ...rest }) => {
-      await top.change({ path, askAboveBytes: ask_above, isUnlessSet: unless_set }, callOptions(rest));
+    set_top_folder: async ({ path, ask_above, unless_set, move, ...rest }) => {
+      await top.change({ path, askAboveBytes: ask_above, isUnlessSet: unless_set, isMove: move }, callOptions(rest));
       return await status();
     },
     accept_group: async ({ group_id, ...rest }) => {

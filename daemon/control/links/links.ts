@@ -2,7 +2,13 @@
 // opened.
 
 import { fingerprintOf } from '../../../codec/auth/identity.ts';
-import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf, urlReachability } from '../../../codec/auth/link-secret.ts';
+import {
+  generateLinkSecret,
+  hashLinkSecret,
+  linkKeyOf,
+  linkUrlsOf,
+  urlReachability,
+} from '../../../codec/auth/link-secret.ts';
 import type { SuspendedLink } from '../../../codec/control/computer-api.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { CreatedLink, linkControl } from '../../../codec/control/link-control.ts';
@@ -14,8 +20,8 @@ import { PROTOCOL_SINCE } from '../../../codec/versions.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { callOptions } from '../base/context.ts';
-import { finishLinkChecks, ignoredUploadsOf, inspectLink, type LinkDeps } from './link-inspection.ts';
 import { publishChangesAt } from '../base/local-changes.ts';
+import { finishLinkChecks, ignoredUploadsOf, inspectLink, type LinkDeps } from './link-inspection.ts';
 
 export function linkHandlers(deps: LinkDeps): Pick<Handlers<ControlApi>, keyof typeof linkControl | 'revoke_link'> {
   const { client, folders } = deps;

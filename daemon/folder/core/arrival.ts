@@ -1,6 +1,7 @@
 // Decides what a top folder does about one of its account's groups. docs/top-folder.md has the table.
 
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
+import { foldName, safeDirectoryName } from '../../../codec/text/directory-name.ts';
 
 export interface ProvisioningFacts {
   /** The account is the server's store. */
@@ -21,6 +22,8 @@ export interface ProvisioningFacts {
   readonly isPreapproved: boolean;
   /** The user has just accepted the group. */
   readonly isAccepted: boolean;
+  /** The top folder has a directory that the user may mean for this group: see `existingDirectory`. */
+  readonly hasDirectory: boolean;
   readonly sizeBytes: number;
   /** The size above which a group needs confirmation. null: no limit, or none is known. */
   readonly askAboveBytes: number | null;
@@ -41,6 +44,40 @@ export function decideProvisioning(facts: ProvisioningFacts): ProvisioningDecisi
   if (folder !== 'none' || !facts.isTeam) return 'leave';
   if (facts.isAccepted) return 'place';
   if (!facts.isPreapproved) return 'stranger';
+  if (facts.hasDirectory) return 'directory';
   if (roomBytes !== null && sizeBytes > roomBytes) return 'room';
   return askAboveBytes !== null && sizeBytes > askAboveBytes ? 'size' : 'place';
+}
+
+/** A directory in the top folder that is no folder of this computer. */
+export interface Candidate {
+  readonly name: string;
+  /** When its newest marker with the group's id was created, in Unix ms; null if it has none. */
+  readonly markedAtMs: number | null;
+}
+
+interface GroupIdentity {
+  readonly group_id: string;
+  readonly display_name: string | null;
+  readonly created_at: number;
+}
+
+/** Reports whether a directory looks like the group's. This counts only when the top folder is chosen. */
+export function resembles({ name, markedAtMs }: Candidate, { group_id, display_name }: GroupIdentity): boolean {
+  const names = [group_id, display_name ?? group_id].flatMap((wanted) => [wanted, safeDirectoryName(wanted, [])]);
+  return markedAtMs !== null || names.map(foldName).includes(foldName(name));
+}
+
+/**
+ * Returns the name of the directory for which a group waits, or null. Later names do not count, or whoever names a
+ * group could have a private directory offered for it. A marker that is older than the group is an earlier group's.
+ * @param resembling the directories that resembled the group when the top folder was chosen.
+ */
+export function existingDirectory(
+  candidates: readonly Candidate[],
+  group: GroupIdentity,
+  resembling: readonly string[],
+): string | null {
+  const marked = candidates.find(({ markedAtMs }) => markedAtMs !== null && markedAtMs >= group.created_at);
+  return (marked ?? candidates.find(({ name }) => resembling.includes(name)))?.name ?? null;
 }

@@ -6,7 +6,6 @@ import { basename, dirname, join } from 'node:path';
 import type { WaitingGroup } from '../../../codec/control/top-folder-api.ts';
 import { type MtError, toMtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
-import { HAS_PROC_FD } from '../../../codec/system/files/open-files.ts';
 import {
   hasTopMarker,
   storedTagOf,
@@ -17,18 +16,23 @@ import type { OwnGroup } from '../../../codec/tracker/people-api.ts';
 import { fileError } from '../../base/system/disk-error.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 import { isDifferentGroup } from '../../network/trackers/group-identity.ts';
-import { decideProvisioning, type ProvisioningFacts } from '../core/arrival.ts';
+import { decideProvisioning, existingDirectory, type ProvisioningFacts } from '../core/arrival.ts';
 import { hasMarker } from '../disk/root.ts';
 import { availableBytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
 import type { Modes } from '../service/modes.ts';
-import { makeGroupDirectory, type TaggedDirectory, taggedDirectories } from './directories.ts';
+import {
+  candidatesIn,
+  freePath,
+  makeGroupDirectory,
+  SYNCED_MODE,
+  type TaggedDirectory,
+  taggedDirectories,
+} from './directories.ts';
 
 /** Other users of the server must not read what it stores. */
 const STORED_MODE = 0o700;
-/** As for a directory that `mt sync` creates. */
-const SYNCED_MODE = HAS_PROC_FD ? 0o777 : 0o700;
 
 export interface ProvisionerDeps {
   readonly client: TrackerClient;
@@ -48,6 +52,8 @@ export interface TopSetting {
   /** As the user has named it. */
   readonly namedPath: string;
   readonly askAboveBytes: number | null;
+  /** The directories that had a group's name or marker when the top folder was chosen. */
+  readonly resembling?: { groupId: string; createdAt: number; name: string }[] | undefined;
 }
 
 export interface ProvisioningResult {
@@ -118,8 +124,10 @@ export class Provisioner {
     const totals =
       isMeasured && (await client.read('directory_totals', { group_id: group.group_id, path: '' }, this.#wait));
     const sizeBytes = totals ? totals.size : 0;
+    const directory = isMeasured ? await this.#existingDirectory(group) : null;
     const room = isMeasured ? await availableBytesAt(this.#top.path) : null;
     const arrival = decideProvisioning({
+      hasDirectory: directory !== null,
       isStore,
       isTeam: group.team,
       folder,
@@ -131,7 +139,8 @@ export class Provisioner {
     });
     if (arrival === 'leave') return null;
     if (arrival === 'follow') await modes.follow(receiver!, this.#pathInTop(receiver!), this.#wait);
-    else if (arrival !== 'place') return waitingRow(group, arrival, sizeBytes, null);
+    else if (arrival !== 'place')
+      return { ...waitingRow(group, arrival, sizeBytes, null), ...(directory && { directory }) };
     else if (isStore) await this.#store(group, receiver);
     else await this.#sync(group);
     this.#claimedBytes += sizeBytes;
@@ -146,6 +155,18 @@ export class Provisioner {
     if (this.#account.isStore && !hasMarker(record.path, record) && storedTagOf(record.path)) return 'elsewhere';
     const isInTop = dirname(record.path) === this.#top.path && lstatSync(record.path, { throwIfNoEntry: false });
     return isInTop ? 'arrived' : 'elsewhere';
+  }
+
+  async #existingDirectory(group: OwnGroup): Promise<NonNullable<WaitingGroup['directory']> | null> {
+    const { path: top, resembling = [] } = this.#top;
+    const { records } = this.#deps.folders;
+    const names = resembling
+      .filter(({ groupId, createdAt }) => groupId === group.group_id && createdAt === group.created_at)
+      .map(({ name }) => name);
+    const name = existingDirectory(candidatesIn(top, group.group_id, records), group, names);
+    if (name === null) return null;
+    const roots = records.map(({ path }) => path);
+    return { path: join(top, name), new_path: await freePath(top, group.display_name ?? group.group_id, roots) };
   }
 
   #pathInTop({ record }: Folder): string {

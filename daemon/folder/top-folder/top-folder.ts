@@ -12,7 +12,10 @@ import { fileError } from '../../base/system/disk-error.ts';
 import { every, type Ticker } from '../../base/system/ticks.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
+import { resembles } from '../core/arrival.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
+import { candidatesIn } from './directories.ts';
+import { finishMoves, requireMovableTo, startMoves } from './move.ts';
 import {
   type Account,
   Provisioner,
@@ -20,10 +23,15 @@ import {
   type ProvisioningResult,
   type TopSetting,
 } from './provisioner.ts';
+import { Renames } from './renames.ts';
 import { requireRoomForStore } from './store-room.ts';
 
 /** The pause between retries. Nothing reports that a disk was mounted again, or that space was freed. */
 const RETRY_MS = 10_000;
+/** How often a folder that has failed is looked for under another name. */
+const RENAME_CHECK_MS = 2_000;
+/** The causes of waiting that can end without an event. */
+const RETRIED = ['error', 'room', 'directory'];
 
 interface TopFolderDeps extends ProvisionerDeps {
   readonly settings: SettingsTable;
@@ -37,14 +45,17 @@ export interface TopChange {
   readonly askAboveBytes?: number | null | undefined;
   /** Do nothing if `path` is the top folder already. */
   readonly isUnlessSet?: boolean | undefined;
+  /** The folders of earlier top folders move to `path`. */
+  readonly isMove?: boolean | undefined;
 }
 
 export class TopFolder {
+  readonly renames: Renames;
   readonly #deps: TopFolderDeps;
   /** Checks and changes run one at a time. */
   readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #closing = new AbortController();
-  readonly #tick: Ticker;
+  readonly #ticks: readonly Ticker[];
   #outcome: ProvisioningResult | null = null;
   #isQueued = false;
   /** The last check has left something undone that may work later. */
@@ -52,7 +63,11 @@ export class TopFolder {
 
   constructor(deps: TopFolderDeps) {
     this.#deps = deps;
-    this.#tick = every(RETRY_MS, () => this.#isPending && this.onMemberships());
+    this.renames = new Renames(deps);
+    this.#ticks = [
+      every(RETRY_MS, () => this.#isPending && this.onMemberships()),
+      every(RENAME_CHECK_MS, () => this.#hasRenamedFolder() && this.onMemberships()),
+    ];
   }
 
   get setting(): TopSetting | null {
@@ -92,9 +107,15 @@ export class TopFolder {
     return this.#serialized(() => this.#check(wait, acceptedId));
   }
 
-  /** Sets, changes or removes the top folder. @throws MtError */
-  change({ path, askAboveBytes, isUnlessSet }: TopChange, wait: CallSettings): Promise<void> {
-    return this.#serialized(async () => {
+  /** Lets each folder whose directory was renamed in the top folder continue there. @throws MtError */
+  async followRenames(wait: CallSettings): Promise<void> {
+    if (this.#followsRenames) await this.renames.follow(this.setting!.path, wait);
+  }
+
+  /** Changes the setting, and provisions the groups. It returns after a requested move has ended. @throws MtError */
+  async change({ path, askAboveBytes, isUnlessSet, isMove = false }: TopChange, wait: CallSettings): Promise<void> {
+    let sources: string[] = [];
+    await this.#serialized(async () => {
       await this.#deps.folders.active();
       const before = this.setting;
       if (path === null) return this.#store(null);
@@ -107,19 +128,32 @@ export class TopFolder {
         );
       // Trackers of an older release refuse this, before anything is created.
       const account = await this.#readAccount(wait);
+      await this.followRenames(wait);
       const limit = askAboveBytes === undefined ? before?.askAboveBytes : askAboveBytes;
       this.#store({
-        ...(path === undefined ? before! : { path: await this.#make(path, account), namedPath: path }),
+        ...(path === undefined ? before! : await this.#choose(path, account, isMove)),
         askAboveBytes: limit === undefined ? ASK_ABOVE_DEFAULT : limit,
       });
+      if (isMove && !account.isStore) sources = await startMoves(this.#deps, this.setting!.path, wait);
       await this.#arrive(account, wait, null);
     });
+    if (isMove) await finishMoves(this.#deps.folders.all, sources);
   }
 
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#tick.stop();
+    for (const tick of this.#ticks) tick.stop();
     await this.#tasks.drained();
+  }
+
+  /** The store finds its directories by their tags instead. */
+  get #followsRenames(): boolean {
+    return this.state === 'ok' && !this.#deps.isStore();
+  }
+
+  #hasRenamedFolder(): boolean {
+    const hasFailed = this.#deps.folders.all.some(({ record, view }) => record.isActive && view.failure);
+    return hasFailed && this.#followsRenames && this.renames.pending(this.setting!.path).length > 0;
   }
 
   #serialized(work: () => Promise<void>): Promise<void> {
@@ -138,13 +172,14 @@ export class TopFolder {
     this.#isPending = true;
     const wasThere = hasTopMarker(setting.path);
     const before = this.outcome?.waiting ?? [];
+    await this.followRenames(wait);
     const outcome = await new Provisioner(this.#deps, account, setting, wait).run(acceptedId);
     for (const { group_id, error } of outcome.waiting) {
       if (error && !before.some((was) => was.group_id === group_id && was.error?.code === error.code))
         this.#deps.log.warn({ group: group_id, code: error.code }, error.message);
     }
     this.#outcome = outcome;
-    this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => cause === 'error' || cause === 'room');
+    this.#isPending = !wasThere || outcome.waiting.some(({ cause }) => RETRIED.includes(cause));
   }
 
   async #readAccount(wait: CallSettings): Promise<Account> {
@@ -163,8 +198,20 @@ export class TopFolder {
     return (await requireDirectory(path).catch(() => null))?.path === setting.path;
   }
 
+  /** Creates a top folder, and records which of its directories resemble the user's groups. @throws MtError */
+  async #choose(typed: string, account: Account, isMove: boolean): Promise<Omit<TopSetting, 'askAboveBytes'>> {
+    const path = await this.#make(typed, account, isMove);
+    const { records } = this.#deps.folders;
+    const resembling = (account.isStore ? [] : account.groups).flatMap((group) =>
+      candidatesIn(path, group.group_id, records)
+        .filter((candidate) => resembles(candidate, group))
+        .map(({ name }) => ({ groupId: group.group_id, createdAt: group.created_at, name })),
+    );
+    return { path, namedPath: typed, resembling };
+  }
+
   /** Creates and marks a top folder. @returns its path without symlinks. @throws MtError */
-  async #make(typed: string, { isStore, groups }: Account): Promise<string> {
+  async #make(typed: string, { isStore, groups }: Account, isMove: boolean): Promise<string> {
     const { folders } = this.#deps;
     const roots = folders.all.flatMap(({ record }) => (record.isActive ? record.path : []));
     requireTopFolderLocation(typed, roots, homeDir(process.env));
@@ -180,6 +227,7 @@ export class TopFolder {
         groups.flatMap(({ group_id }) => folders.receiver(group_id) ?? []),
         path,
       );
+    else if (isMove) await requireMovableTo(folders.all, path);
     try {
       markTopFolder(path);
     } catch (error) {

@@ -75,7 +75,13 @@ export const SETTINGS = {
   removed_folders: v.array(removedFolderSchema),
   /** Where each user's team groups appear (top/top-folder.ts). */
   top_folders: v.array(
-    v.object({ userId: idSchema, path: v.string(), namedPath: v.string(), askAboveBytes: v.nullable(countSchema) }),
+    v.object({
+      userId: idSchema,
+      path: v.string(),
+      namedPath: v.string(),
+      askAboveBytes: v.nullable(countSchema),
+      resembling: v.optional(v.array(v.object({ groupId: idSchema, createdAt: countSchema, name: v.string() }))),
+    }),
   ),
 } as const;
 export type SettingKey = keyof typeof SETTINGS;

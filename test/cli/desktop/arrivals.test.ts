@@ -73,4 +73,14 @@ test('each new loose file is announced, without its name', () => {
   assert.not.match(notices.join(), 'salaries');
 });
 
+test('a rename is announced once, and not as an arrival', () => {
+  const arrived = [{ group_id: 'hr', path: '/Acme/People' }];
+  const renamed = [{ ...arrived[0]!, from: '/Acme/HR' }];
+  assert.equal(noticesAfter({ arrived, renamed }, { arrived, renamed }, { arrived }), [
+    ['HR is now called People on this computer, and keeps syncing.'],
+    [],
+    [],
+  ]);
+});
+
 test.run();

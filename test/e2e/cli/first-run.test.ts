@@ -116,6 +116,24 @@ testOrSkip(
         await notified('lab: Two people changed the same file');
         await notified('lab: A large change is held back');
         assert.is(read(join(desktop, 'notify-send.log')).trimEnd().split('\n').length, 8);
+
+        await mt('top_folder', '--off');
+        await mt('create_group', 'projects', '--team');
+        const top = join(world.env.HOME!, 'Acme');
+        mkdirSync(join(top, 'Projects'), { recursive: true });
+        writeFileSync(join(top, 'Projects', 'draft'), 'mine');
+        await mt('top_folder', top);
+        await page.getByRole('button', { name: 'Get it in a new folder' }).waitFor();
+        await isAccessible(page);
+        if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/existing.png`, fullPage: true });
+        await page.getByRole('button', { name: /^Use .*Projects/ }).click();
+        await page.getByText('publishes 1 file').waitFor();
+        await page.getByRole('button', { name: 'Sync it anyway' }).click();
+        await until('the directory syncs', async () => (await mt('list_files', 'projects')).stdout.includes('draft'));
+        await page.getByRole('button', { name: 'Choose a place' }).click();
+        await page.getByLabel('Move my groups’ folders there too').check();
+        await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
+        await until('the folders move', () => read(join(top, 'video', 'film')).length === 2_000);
       } finally {
         await browser.close();
         await mt('daemon', 'stop');

@@ -1,5 +1,5 @@
 // A person's team groups appear in the top folder, and nothing else happens to the disk or to the groups.
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
@@ -162,6 +162,91 @@ runSideBySide('top folder', [
       renameSync(own.path('Acme'), watched.root);
       await until('the watch refuses', async () => /top folder/.test((await fay.mt('wait', 'other')).stderr));
       safety.equal(await watched.listed(), []);
+    },
+  },
+  {
+    name: 'a group waits beside a directory with its name or its marker, until its user chooses',
+    run: async (scene) => {
+      const gus = await scene.member('gus');
+      const top = gus.path('Acme');
+      const named = await team(scene.ann, 'projects');
+      const copied = await team(scene.ann, 'copied');
+      await admit(named, gus);
+      new Folder(gus, 'projects', top).write({ 'Projects/plan': 'projects', 'Projects/secret': 'mine' });
+      const { stdout } = await gus.mt('top_folder', top);
+      assert.match(stdout, /1 equal, 1 new\.\n.*publishes 1 file/);
+      cpSync(copied.root, join(top, 'Old laptop'), { recursive: true });
+      await admit(copied, gus);
+      await gus.program.stop();
+      await gus.start();
+      const { waiting } = await topFolder(gus, '--ask-above', '2G');
+      assert.equal(waiting.map(({ directory }) => directory?.path).sort(), [
+        join(top, 'Old laptop'),
+        join(top, 'Projects'),
+      ]);
+      assert.equal(namesIn(top), ['Old laptop', 'Projects']);
+
+      const adopted = new Folder(gus, 'copied', join(top, 'Old laptop'));
+      rmSync(adopted.path('plan'));
+      await adopted.sync();
+      await expectEverywhere([adopted, copied], { plan: 'copied' });
+      assert.match((await gus.mt('desktop', 'status')).stdout, 'projects: Not syncing');
+      renameSync(join(top, 'Projects'), join(top, 'Private'));
+      await (await arrives(gus, 'projects', join(top, 'projects'))).ok('wait');
+      safety.equal(await named.listed(), ['plan']);
+    },
+  },
+  {
+    name: 'a renamed directory is followed, and a copy is not',
+    run: async (scene) => {
+      const hal = await scene.member('hal');
+      const top = hal.path('Acme');
+      const anns = await team(scene.ann, 'sales');
+      await admit(anns, hal);
+      await topFolder(hal, top);
+      const first = await arrives(hal, 'sales', join(top, 'sales'));
+      await first.ok('ignore', '/secret', '--local');
+      first.write({ secret: 'mine' });
+      await first.ok('wait');
+      cpSync(first.root, join(top, 'Backup'), { recursive: true });
+      const second = new Folder(hal, 'sales', join(top, 'Clients'));
+      renameSync(first.root, second.root);
+      second.write({ offer: 'one' });
+      await anns.untilHas('offer', 'one');
+      assert.equal((await topFolder(hal)).renamed, [{ group_id: 'sales', from: first.root, path: second.root }]);
+
+      await hal.program.stop();
+      renameSync(second.root, join(top, 'Deals'));
+      second.write({ unrelated: 'mine' });
+      await hal.start();
+      await first.ok('wait');
+      assert.is((await first.status()).path, join(top, 'Deals'));
+      renameSync(join(top, 'Deals'), second.path('Deals'));
+      await hal.fails('NEEDS_ATTENTION', 'wait', 'sales');
+      safety.equal(await anns.listed(), ['offer', 'plan']);
+    },
+  },
+  {
+    name: '--move takes the folders along, and changes nothing in their groups',
+    run: async (scene) => {
+      const ivy = await scene.member('ivy');
+      const top = ivy.path('Acme');
+      const target = ivy.path('Disk');
+      const bobs = await team(scene.bob, 'moving');
+      await admit(bobs, ivy);
+      await topFolder(ivy, top);
+      const before = await arrives(ivy, 'moving', join(top, 'moving'));
+      await before.ok('ignore', '/secret', '--local');
+      before.write({ secret: 'mine' });
+      const reached = await before.ok('wait');
+      new Folder(ivy, 'moving', target).write({ 'moving/unrelated': 'mine' });
+      assert.equal((await topFolder(ivy, target)).left_behind, [before.root]);
+      const { arrived } = await topFolder(ivy, target, '--move');
+      const after = new Folder(ivy, 'moving', join(target, 'moving (2)'));
+      assert.equal(arrived, [{ group_id: 'moving', path: after.root }]);
+      safety.equal(namesIn(after.root), ['plan', 'secret']);
+      assert.equal(namesIn(top), []);
+      safety.equal(await after.ok('wait'), reached);
     },
   },
   {

@@ -2,8 +2,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   decideProvisioning,
+  existingDirectory,
   type ProvisioningDecision,
   type ProvisioningFacts,
+  resembles,
 } from '../../../../daemon/folder/core/arrival.ts';
 
 const test = suite('arrival');
@@ -14,6 +16,7 @@ const USUAL: ProvisioningFacts = {
   folder: 'none',
   isPreapproved: true,
   isAccepted: false,
+  hasDirectory: false,
   sizeBytes: 100,
   askAboveBytes: 100,
   roomBytes: 100,
@@ -31,6 +34,13 @@ const CASES: readonly (Partial<ProvisioningFacts> & { expect: ProvisioningDecisi
   { sizeBytes: 101, expect: 'room' },
   { sizeBytes: 101, askAboveBytes: null, roomBytes: null, expect: 'place' },
   { isAccepted: true, isPreapproved: false, sizeBytes: 101, expect: 'place' },
+  { hasDirectory: true, expect: 'directory' },
+  { hasDirectory: true, sizeBytes: 101, expect: 'directory' },
+  { hasDirectory: true, isUnasked: false, expect: 'stranger' },
+  { hasDirectory: true, isAccepted: true, expect: 'place' },
+  { hasDirectory: true, isStore: true, expect: 'place' },
+  { hasDirectory: true, isTeam: false, expect: 'leave' },
+  { hasDirectory: true, folder: 'own', expect: 'leave' },
   { folder: 'own', expect: 'leave' },
   { folder: 'own', isAccepted: true, expect: 'leave' },
   { folder: 'own', isPreapproved: false, expect: 'leave' },
@@ -46,5 +56,28 @@ const CASES: readonly (Partial<ProvisioningFacts> & { expect: ProvisioningDecisi
 
 for (const { expect, ...facts } of CASES)
   test(`${JSON.stringify(facts)}: ${expect}`, () => assert.is(decideProvisioning({ ...USUAL, ...facts }), expect));
+
+const GROUP = { group_id: 'rd', display_name: 'Café: R&D', created_at: 100 };
+/** `directories` has the time of each one's marker. The others name the offered directory. */
+const DIRECTORIES: readonly { directories: Record<string, number | null>; chosen?: string; later?: string }[] = [
+  { directories: { Other: null, 'rd (2)': null } },
+  { directories: { RD: null }, chosen: 'RD' },
+  { directories: { 'Café: R&D': null }, chosen: 'Café: R&D' },
+  { directories: { 'cafe\u0301_ r&d': null }, chosen: 'cafe\u0301_ r&d' },
+  { directories: { Other: 100 }, chosen: 'Other', later: 'Other' },
+  { directories: { rd: 99 }, chosen: 'rd' },
+  { directories: { rd: null, 'rd (2)': 101 }, chosen: 'rd (2)', later: 'rd (2)' },
+  { directories: { Earlier: 99, Present: 101 }, chosen: 'Present', later: 'Present' },
+];
+
+for (const { directories, chosen = null, later = null } of DIRECTORIES) {
+  test(`${JSON.stringify(directories)}: ${chosen} when the top folder is chosen, and ${later} later`, () => {
+    const candidates = Object.entries(directories).map(([name, markedAtMs]) => ({ name, markedAtMs }));
+    const resembling = candidates.filter((candidate) => resembles(candidate, GROUP)).map(({ name }) => name);
+    assert.is(existingDirectory(candidates, GROUP, resembling), chosen);
+    assert.is(existingDirectory(candidates, GROUP, []), later);
+    assert.is(existingDirectory([], GROUP, resembling), null);
+  });
+}
 
 test.run();

@@ -1,0 +1,92 @@
+// `mt top_folder --move`: moves the folders of earlier top folders into the present one. Each engine moves its own
+// files and publishes nothing meanwhile, whereas a move by hand to another disk looks like a series of deletions.
+
+import { rmdirSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { orNull } from '../../../codec/or-null.ts';
+import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
+import { formatSize } from '../../../codec/text/size-text.ts';
+import type { CallSettings } from '../../network/trackers/client.ts';
+import { hasMarker } from '../disk/root.ts';
+import { availableBytesAt, bytesAt } from '../selective-sync/fit.ts';
+import type { Folder } from '../service/folder.ts';
+import { requireMovable } from '../service/move-check.ts';
+import { makeGroupDirectory, SYNCED_MODE } from './directories.ts';
+import type { ProvisionerDeps } from './provisioner.ts';
+
+const RECHECK_MS = 200;
+
+/** Returns the receiving folders that are in another top folder than `top`. */
+export function leftBehind(folders: readonly Folder[], top: string): Folder[] {
+  return folders.filter(({ record }) => {
+    if (!record.isActive || record.mode === 'send') return false;
+    return (topFolderAround(record.path) ?? top) !== top && hasMarker(record.path, record);
+  });
+}
+
+/** Checks that every folder can move, before any does. @throws MtError DISK_FULL, INVALID_ARGUMENT */
+export async function requireMovableTo(folders: readonly Folder[], top: string): Promise<void> {
+  let neededBytes = 0;
+  for (const folder of leftBehind(folders, top)) {
+    const { path } = folder.record;
+    const others = folders.flatMap((other) => (other === folder ? [] : other.record));
+    requireMovable(folder, join(top, basename(path)), others);
+    if (statSync(path).dev === statSync(top).dev) continue;
+    const copy = copyIn(top, folder);
+    neededBytes += Math.max(0, (await bytesAt(path, {})) - (copy === null ? 0 : await bytesAt(copy, {})));
+  }
+  const roomBytes = await availableBytesAt(top);
+  if (roomBytes === null || neededBytes <= roomBytes) return;
+  throw new MtError(
+    'DISK_FULL',
+    `Your folders need ${formatSize(neededBytes)}, and the disk of ${top} has room for ${formatSize(roomBytes)}`,
+    'Nothing was moved. Free some space there, or name a directory on a larger disk.',
+  );
+}
+
+/**
+ * Starts the moves. A folder gets a new directory or its own copy, so that it publishes nothing that was there.
+ * @returns the directories that are being left. @throws MtError
+ */
+export function startMoves({ folders, modes }: ProvisionerDeps, top: string, wait: CallSettings): Promise<string[]> {
+  return folders.serialized(async () => {
+    const sources: string[] = [];
+    for (const folder of leftBehind(folders.all, top)) {
+      const from = folder.record.path;
+      const roots = folders.records.map(({ path }) => path);
+      const to = copyIn(top, folder) ?? (await makeGroupDirectory(top, basename(from), roots, SYNCED_MODE));
+      try {
+        await modes.follow(folder, to, wait);
+      } catch (error) {
+        orNull(() => rmdirSync(to));
+        throw error;
+      }
+      sources.push(from);
+    }
+    return sources;
+  });
+}
+
+/** Waits for the moves, and removes the emptied directories. @throws MtError if one fails; its engine retries it. */
+export async function finishMoves(folders: readonly Folder[], sources: readonly string[]): Promise<void> {
+  for (const { engine, view, signal } of folders) {
+    while (engine.isMoving) {
+      await engine.nextChange(RECHECK_MS);
+      if (signal.aborted) throw new MtError('CANCELLED', 'The move was interrupted, and continues when syncing does');
+      if (engine.isMoving && view.failure) throw view.failure;
+    }
+  }
+  for (const path of sources) orNull(() => rmdirSync(path));
+}
+
+function copyIn(top: string, { record }: Folder): string | null {
+  const path = join(top, basename(record.path));
+  return hasMarker(path, record) ? path : null;
+}
+
+function topFolderAround(path: string): string | null {
+  const parent = dirname(path);
+  if (parent === path) return null;
+  return hasTopMarker(parent) ? parent : topFolderAround(parent);
+}

@@ -1,0 +1,51 @@
+// `mt top_folder --move` between real file systems. The group must see no change.
+import { existsSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Folder } from '../../harness/folders.ts';
+import { mountRefusal, withMount } from '../../harness/mount.ts';
+import { safety } from '../../harness/safety.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { inWorld } from '../../harness/world.ts';
+
+const test = suite('moving a top folder');
+const FILES = Object.fromEntries(
+  Array.from({ length: 30 }, (_, index) => [`data/${index}`, `${index}`.repeat(50_000)]),
+);
+
+testOrSkip(
+  test,
+  'a small disk is refused, and a move that stops half-way is finished on another disk',
+  mountRefusal(),
+  inWorld(
+    async (world) => {
+      await world.startTrackers();
+      const { ann } = await world.people('ann');
+      await ann.ok('create_group', 'lab', '--team');
+      await ann.ok('top_folder', ann.path('Acme'));
+      const before = new Folder(ann, 'lab', ann.path('Acme/lab'));
+      await before.ok('ignore', '/secret', '--local');
+      const content = { ...FILES, secret: 'mine' };
+      before.write(content);
+      const reached = await before.ok('wait');
+
+      await withMount(ann.path('small'), 'size=5m', async () => {
+        await ann.fails('DISK_FULL', 'top_folder', ann.path('small/Acme'), '--move');
+        assert.not.ok(existsSync(ann.path('small/Acme/lab')));
+      });
+      await withMount(ann.path('half'), 'size=100m,nr_inodes=25', async () => {
+        await ann.fails('DISK_FULL', 'top_folder', ann.path('half/Acme'), '--move');
+        await withMount(ann.path('large'), 'size=100m', async () => {
+          await ann.ok('top_folder', ann.path('large/Acme'), '--move');
+          const after = new Folder(ann, 'lab', ann.path('large/Acme/lab'));
+          for (const [path, text] of Object.entries(content)) safety.ok(after.read(path) === text, path);
+          assert.not.ok(existsSync(before.path('data')));
+          safety.equal(await after.ok('wait'), reached);
+        });
+      });
+    },
+    { trackerCount: 1 },
+  ),
+);
+
+test.run();
