@@ -326,7 +326,7 @@ test('a dial that waits in the queue of a slow tracker has more time than one th
   await new Promise<void>((resolve) => queue.listen(0, '127.0.0.1', resolve));
   cleanups.push(() => queue.close());
   const at = { host: '127.0.0.1', port: (queue.address() as { port: number }).port };
-  const options = { identity, trust: client([address]).trust, signal: new AbortController().signal, patience: 0.1 };
+  const options = { identity, trust: client([address]).trust, signal: new AbortController().signal, timeoutFactor: 0.1 };
   const patient = dialTracker(at, { ...options, queueTimeoutFactor: 100 });
   await until('it is queued', () => waiting.length === 1);
   await failsWith('TRACKER_UNREACHABLE', dialTracker(at, options));
