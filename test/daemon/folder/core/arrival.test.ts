@@ -36,7 +36,7 @@ const CASES: readonly (Partial<ProvisioningFacts> & { expect: ProvisioningDecisi
   { isAccepted: true, isPreapproved: false, sizeBytes: 101, expect: 'place' },
   { hasDirectory: true, expect: 'directory' },
   { hasDirectory: true, sizeBytes: 101, expect: 'directory' },
-  { hasDirectory: true, isUnasked: false, expect: 'stranger' },
+  { hasDirectory: true, isPreapproved: false, expect: 'stranger' },
   { hasDirectory: true, isAccepted: true, expect: 'place' },
   { hasDirectory: true, isStore: true, expect: 'place' },
   { hasDirectory: true, isTeam: false, expect: 'leave' },
