@@ -100,6 +100,8 @@ export function adminHandlers(context: () => ServerContext): Pick<Handlers<Admin
     users: (page, call) => read(call, ({ state }) => listUsersForAdmin(state(), page, Date.now())),
     groups: (page, call) => read(call, ({ state }) => listGroupsForAdmin(state(), page)),
     add_user: async (params, call) => {
+      // The payload depends on the rules, and a cluster that has just formed may still be raising them.
+      await requireRules(context(), RULES_SINCE.closedRegistration, 'Adding an account', call.timeoutMs);
       await proposeForCluster(context(), 'add_user', await withHash(context(), params), call.timeoutMs);
       return admit(params.user_id, call);
     },

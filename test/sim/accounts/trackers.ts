@@ -30,11 +30,15 @@ export interface Checked {
 }
 
 export class Trackers {
-  readonly world = World.ofToday();
+  readonly world: World;
   /** Of all entries so far. */
   readonly applied: Applied[] = [];
   readonly operator = adminHandlers(() => this.#context(async (command) => this.#commit(command)));
   #clientCount = 0;
+
+  constructor(world = World.ofToday()) {
+    this.world = world;
+  }
 
   /** A request id of a new client of that key. */
   requestOf(key: string) {
