@@ -4,7 +4,8 @@ import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 
-const [EVERYONE, PUBLISHERS] = ['everyone', 'publishers'] as const;
+const EVERYONE = 'everyone';
+const PUBLISHERS = 'publishers';
 
 export default class AllowEdits extends BaseCommand {
   static override description = `Says who may edit, rename, remove and restore the files of a group.

@@ -10,7 +10,7 @@ export type DisplayName = string & { readonly textKind?: 'display name' };
 /** In code points. */
 export const DISPLAY_NAME_LENGTH_MAX = 64;
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it refuses (C0, DEL, C1, line separators)
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it refuses C0, DEL, C1 and line separators
 const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/;
 /** Spaces, soft hyphens, fillers and zero-width characters. Joiners are needed inside Persian names and emoji. */
 const INVISIBLE = /^[\s\u00ad\u115f\u1160\u200b-\u200d\u2060-\u2064\u2800\u3164\uffa0]*$/;

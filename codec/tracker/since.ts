@@ -12,7 +12,7 @@ interface Annotation {
 }
 
 /** The fields of valibot's schemas that contain other schemas. A pipe has those of its first schema. */
-interface Deps {
+interface SchemaNode {
   readonly type: string;
   readonly marks?: readonly Annotation[];
   readonly entries?: Readonly<Record<string, Schema>>;
@@ -37,13 +37,13 @@ export function since<S extends Schema>(
   schema: S,
   isNew?: (value: Exclude<v.InferOutput<S>, undefined>) => boolean,
 ): S {
-  return { ...schema, marks: [...((schema as Deps).marks ?? []), { rules, isNew }] };
+  return { ...schema, marks: [...((schema as SchemaNode).marks ?? []), { rules, isNew }] };
 }
 
 /** Returns the earliest rules under which the schema accepts this value. The value must have passed the schema. */
 export function rulesNeeded(schema: Schema, value: unknown): number {
   if (!isAnnotated(schema)) return 1;
-  const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as Deps;
+  const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as SchemaNode;
   let needed = 1;
   const need = (part: Schema, itsValue: unknown): void => {
     needed = Math.max(needed, rulesNeeded(part, itsValue));
@@ -64,7 +64,8 @@ export function rulesNeeded(schema: Schema, value: unknown): number {
 }
 
 function optionOf(options: readonly Schema[], key: unknown, fields: Readonly<Record<string, unknown>>): Schema {
-  const tagOf = (option: Schema): unknown => ((option as Deps).entries?.[key as string] as Deps | undefined)?.literal;
+  const tagOf = (option: Schema): unknown =>
+    ((option as SchemaNode).entries?.[key as string] as SchemaNode | undefined)?.literal;
   const tagged = typeof key === 'string' ? options.find((option) => tagOf(option) === fields[key]) : undefined;
   return tagged ?? options.find((option) => v.is(option, fields))!;
 }
@@ -74,7 +75,7 @@ const annotatedSchemas = new WeakMap<Schema, boolean>();
 /** Reports whether the schema or any part of it is annotated. Most are not, and their values need no visit. */
 function isAnnotated(schema: Schema): boolean {
   return getOrInsert(annotatedSchemas, schema, () => {
-    const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Deps;
+    const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as SchemaNode;
     const choices = type === 'variant' || type === 'union' ? options : [];
     const parts = [...Object.values(entries), wrapped, item, value, ...items, ...choices];
     return marks !== undefined || parts.some((part) => part !== undefined && isAnnotated(part));

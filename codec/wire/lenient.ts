@@ -6,7 +6,7 @@ import { getOrInsert } from '../maps.ts';
 import type { Schema } from './rpc-types.ts';
 
 /** The fields of valibot's schemas that contain other schemas. */
-interface Deps {
+interface SchemaNode {
   readonly type: string;
   readonly entries?: Record<string, Schema>;
   readonly item?: Schema;
@@ -35,7 +35,7 @@ export function lenient<S extends Schema>(schema: S): S {
 }
 
 function make(schema: Schema): Schema {
-  const parts = schema as unknown as Deps;
+  const parts = schema as unknown as SchemaNode;
   const { type, entries, item, items, key, value, options, wrapped, pipe } = parts;
   if (pipe) return v.pipe(lenient(pipe[0]), ...(pipe.slice(1) as [v.GenericPipeItem]));
   if (type === 'strict_object' && entries) {

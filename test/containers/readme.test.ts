@@ -89,7 +89,8 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
 async function syncedFolder(machines: Machines): Promise<void> {
   const [start, join, group, invite] = shellBlocks('README.md', '## A synced folder')[0]!;
   const [joinByCode, sync] = shellBlocks('README.md', '# mini-torrent')[1]!;
-  const [first, second] = ['192.0.2.11', '192.0.2.12'] as const;
+  const first = '192.0.2.11';
+  const second = '192.0.2.12';
   machines.add(first);
   machines.add(second);
   // For the local network, as its comment offers: a test must not reach a real certificate authority.

@@ -10,15 +10,15 @@ const REFRESH_MS = 5_000;
 
 /** Returns a predicate: whether the user may replace, restore and remove a publisher's files. */
 export function useMayChange(groupId: Id): (publisher: string | null | undefined) => boolean {
-  const { data: answer } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
+  const { data } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
   const isManager = manages(groupId);
-  if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
-  return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
+  if (data?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
+  return (publisher) => isManager || data?.everyone_edits === true || publisher === userId.value;
 }
 
 export function useRole(groupId: Id): string | undefined {
-  const { data: answer } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
-  return answer?.members.find(({ user_id }) => user_id === userId.value)?.role;
+  const { data } = useQuery('list_members', { group_id: groupId }, REFRESH_MS);
+  return data?.members.find(({ user_id }) => user_id === userId.value)?.role;
 }
 
 interface EditsProps {

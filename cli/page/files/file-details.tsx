@@ -62,12 +62,12 @@ export function FileDetails({ groupId, entry }: DetailsProps) {
 }
 
 function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
-  const { data: answer, problem } = useQuery('list_seeders', file, REFRESH_MS);
-  if (answer === null) return <Loading problem={problem} />;
-  if (answer.seeders.length === 0) return <>No computer that has it is online.</>;
+  const { data, problem } = useQuery('list_seeders', file, REFRESH_MS);
+  if (data === null) return <Loading problem={problem} />;
+  if (data.seeders.length === 0) return <>No computer that has it is online.</>;
   return (
     <>
-      {answer.seeders.map(({ user_id, complete, pieces, store }) => (
+      {data.seeders.map(({ user_id, complete, pieces, store }) => (
         <span class="chip" key={user_id}>
           {store ? 'the server' : personName(user_id)}
           {!complete && ` ${percentOf(pieces, pieceCount)}%`}

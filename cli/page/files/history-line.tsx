@@ -8,7 +8,7 @@ import { type Burst, burstsOf, describeBurst, textAroundPath } from '../../rende
 import { personLabel } from '../state/names.ts';
 import { Icon } from '../widgets/icons.tsx';
 import { formatWhen } from '../widgets/when.ts';
-import { EntryLink } from './entry-link.tsx';
+import { EntryAnchor } from './entry-anchor.tsx';
 import { isUndoable } from './undo.tsx';
 
 const FILES_PER_STEP = 50;
@@ -108,9 +108,9 @@ function LinkedDescription({ groupId, single }: { groupId: Id; single: Burst<Act
   return (
     <>
       {before}
-      <EntryLink groupId={groupId} path={present_path} isDirectory={is_directory}>
+      <EntryAnchor groupId={groupId} path={present_path} isDirectory={is_directory}>
         {single.path}
-      </EntryLink>
+      </EntryAnchor>
       {after}
     </>
   );

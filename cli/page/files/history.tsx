@@ -12,7 +12,7 @@ import { Dialog, DialogButton } from '../widgets/dialog.tsx';
 import { Icon } from '../widgets/icons.tsx';
 import { useSubmit } from '../widgets/submit.ts';
 import { DirectoryChooser } from './directory-chooser.tsx';
-import { LinkedFile } from './entry-link.tsx';
+import { OpenedFile } from './entry-anchor.tsx';
 import { activityKeyOf, HistoryLine } from './history-line.tsx';
 import { RewindDialog, Snapshots } from './rewind.tsx';
 import { UndoDialog } from './undo.tsx';
@@ -69,7 +69,7 @@ export function HistoryView({ groupId }: { groupId: Id }): JSX.Element {
         canEdit={canEdit}
         onAuthors={(ids) => setAuthors((known) => [...new Set([...known, ...ids])])}
       />
-      <LinkedFile groupId={groupId} />
+      <OpenedFile groupId={groupId} />
     </>
   );
 }

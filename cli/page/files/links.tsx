@@ -51,11 +51,11 @@ export function useLinks(groupId: Id) {
 
 /** The "Make a link" button. It is shown only to those who may create links, once a gateway runs. */
 export function LinkButton({ groupId, entry }: { groupId: Id; entry: Pick<EntryRow, 'path' | 'kind'> }) {
-  const { data: answer } = useLinks(groupId);
-  if (!answer?.may_link || answer.gateway_url === null || entry.kind === 'link') return null;
+  const { data } = useLinks(groupId);
+  if (!data?.may_link || data.gateway_url === null || entry.kind === 'link') return null;
   return (
     <DialogButton text="Make a link">
-      {(close) => <LinkDialog groupId={groupId} entry={entry} mayLive={answer.may_live === true} onClose={close} />}
+      {(close) => <LinkDialog groupId={groupId} entry={entry} mayLive={data.may_live === true} onClose={close} />}
     </DialogButton>
   );
 }
@@ -140,8 +140,8 @@ function LinkDialog({
 }
 
 export function LinksView({ groupId: group_id }: { groupId: Id }) {
-  const { data: answer, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
-  if (answer === null) return <Loading problem={problem} />;
+  const { data, problem, refresh } = useQuery('list_links', { group_id, check: 'quick' }, CHECK_MS);
+  if (data === null) return <Loading problem={problem} />;
   const mayChange = (link: LinkRow): boolean => manages(group_id) || link.user_id === userId.value;
   const revoke = (link_id: string) =>
     attempt(() => rpc('revoke_link', { group_id, link_id }), 'The link no longer works.').then(refresh);
@@ -152,18 +152,18 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
     ).then(refresh);
   return (
     <div class="links">
-      {answer.links.length === 0 && (
+      {data.links.length === 0 && (
         <div class="empty">
           <h2>No links</h2>
           <p class="quiet">
-            {answer.may_link
+            {data.may_link
               ? 'Select a file or a folder, and choose “Make a link”.'
-              : `${LINK_MAKER_LABELS[answer.allow]} may make links.`}
+              : `${LINK_MAKER_LABELS[data.allow]} may make links.`}
           </p>
         </div>
       )}
       <ul class="cards">
-        {answer.links.map((link) => (
+        {data.links.map((link) => (
           <li key={link.link_id}>
             <Icon name={link.has_password ? 'lock' : 'cloud'} />
             <span class="name">
@@ -196,7 +196,7 @@ export function LinksView({ groupId: group_id }: { groupId: Id }) {
       {manages(group_id) && (
         <label>
           Who may make links (links by anybody else stop working)
-          <select value={answer.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
+          <select value={data.allow} onChange={({ currentTarget }) => allow(currentTarget.value as LinkMakers)}>
             {Object.entries(LINK_MAKER_LABELS).map(([makers, text]) => (
               <option key={makers} value={makers}>
                 {text}

@@ -86,8 +86,8 @@ export function CopiesBadge({ entry: { file, totals } }: { entry: EntryRow }) {
  * @param progress changes when a computer has caught up, which rechecks the warning without waiting for the next poll.
  */
 export function CopyWarning({ groupId, progress }: { groupId: Id; progress: string }) {
-  const { data: answer, problem, refresh } = useQuery('count_copies', { group_id: groupId }, COPIES_MS);
-  const warnings = problem ? [] : copyWarnings(answer);
+  const { data, problem, refresh } = useQuery('count_copies', { group_id: groupId }, COPIES_MS);
+  const warnings = problem ? [] : copyWarnings(data);
   useEffect(() => {
     if (warnings.length > 0) void refresh();
   }, [progress]);

@@ -22,7 +22,7 @@ export function TrashView({ groupId }: { groupId: Id }) {
   // The dialog belongs to no row, because its row may leave the list while it is open.
   const [chosen, setChosen] = useState<TrashRow | null>(null);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
-  const { data: answer, problem, refresh } = useQuery('list_trash', { group_id: groupId, limit }, REFRESH_MS);
+  const { data, problem, refresh } = useQuery('list_trash', { group_id: groupId, limit }, REFRESH_MS);
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
     if (await attempt(() => rpc('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`))
@@ -30,17 +30,17 @@ export function TrashView({ groupId }: { groupId: Id }) {
     await refresh();
     setIsBusy(false);
   };
-  if (answer === null) return <Loading problem={problem} />;
+  if (data === null) return <Loading problem={problem} />;
   return (
     <>
-      {answer.total === 0 && (
+      {data.total === 0 && (
         <div class="empty">
           <h2>Trash is empty</h2>
           <p class="quiet">Deleted files are listed here as long as a computer still has them.</p>
         </div>
       )}
       <ul class="cards trash">
-        {answer.rows.map((row) => (
+        {data.rows.map((row) => (
           <li key={`${row.since} ${row.user_id} ${row.path}`}>
             <FileIcon path={row.path} isFolder={row.is_directory} />
             <span class="name">
@@ -75,7 +75,7 @@ export function TrashView({ groupId }: { groupId: Id }) {
           </li>
         ))}
       </ul>
-      {answer.total > limit && (
+      {data.total > limit && (
         <button type="button" class="quiet-button" onClick={() => setLimit(limit + ROWS_PER_STEP)}>
           Show more
         </button>

@@ -21,15 +21,15 @@ interface VersionsProps {
 
 export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProps) {
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
-  const { data: answer, problem, refresh } = useQuery('list_versions', ref, REFRESH_MS);
-  if (answer === null) return <Loading problem={problem} />;
+  const { data, problem, refresh } = useQuery('list_versions', ref, REFRESH_MS);
+  if (data === null) return <Loading problem={problem} />;
   const restore = (version: number) =>
     attempt(() => rpc('restore_file', { ...ref, version }), `Restored version ${version}.`)
       .then(refresh)
       .then(reloadListings);
   return (
     <ul class="versions">
-      {answer.versions.map(({ version, user_id, at, size, copies }, index) => (
+      {data.versions.map(({ version, user_id, at, size, copies }, index) => (
         <li key={version}>
           <span>
             Version {version}
@@ -64,7 +64,7 @@ export function Versions({ groupId, path, mayRestore, onDownload }: VersionsProp
           )}
         </li>
       ))}
-      {answer.versions.length === 1 && <li class="quiet">There are no earlier versions.</li>}
+      {data.versions.length === 1 && <li class="quiet">There are no earlier versions.</li>}
     </ul>
   );
 }

@@ -161,7 +161,7 @@ async function confirmLifting(groupId: Id, pattern: string): Promise<boolean> {
 export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManager: boolean; root: string | null }) {
   const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
-  const { data: answer, problem, refresh } = useQuery('ignore', unchanged, REFRESH_MS);
+  const { data, problem, refresh } = useQuery('ignore', unchanged, REFRESH_MS);
   const [pattern, setPattern] = useState('');
   const [outcome, setOutcome] = useState('');
   const [isForAll, setIsForAll] = useState(false);
@@ -193,8 +193,8 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
         );
     });
   };
-  if (answer === null) return <Loading problem={problem} />;
-  const own = answer.rules.filter(({ source }) => source === 'group' || source === 'local');
+  if (data === null) return <Loading problem={problem} />;
+  const own = data.rules.filter(({ source }) => source === 'group' || source === 'local');
   return (
     <section>
       <h2>Ignore rules</h2>
@@ -246,7 +246,7 @@ export function IgnoreRules({ groupId, isManager, root }: { groupId: Id; isManag
       <p role="status">{outcome}</p>
       <details>
         <summary>Built-in rules</summary>
-        {answer.rules
+        {data.rules
           .filter((rule) => !own.includes(rule))
           .map((rule) => (
             <span key={rule.pattern} class="chip">

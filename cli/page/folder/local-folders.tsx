@@ -20,8 +20,8 @@ const REFRESH_MS = 3_000;
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
 export function LocalFolders() {
-  const { data: answer, refresh } = useQuery('list_folders', {}, REFRESH_MS);
-  const folders = answer?.folders ?? [];
+  const { data, refresh } = useQuery('list_folders', {}, REFRESH_MS);
+  const folders = data?.folders ?? [];
   const hasKept = folders.some(({ mode }) => mode === 'receive');
   const kept = useQuery('show_kept', hasKept ? {} : null, REFRESH_MS).data?.kept ?? [];
   if (folders.length === 0) return null;

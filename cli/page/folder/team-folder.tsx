@@ -93,7 +93,7 @@ export function StatusLine({ folder, problems, isStale, onChanged }: StatusProps
         <div class="team-folder decision" role="alert">
           <Icon name="warning" />
           <span class="name">
-            <b>Did you mean to change so many files?</b>
+            <b>Did you mean to change this many files?</b>
             <span class="quiet">{formatHeldChanges(folder.held)}. The others have not received these changes.</span>
           </span>
           <ConfirmButton

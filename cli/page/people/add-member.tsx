@@ -66,7 +66,7 @@ function AddDialog({ groupId, memberIds, onAdded, onClose }: AddProps & { readon
       <RoleSelect value={role} onChange={setRole} />
       <p class="quiet">
         {user_id ? personLabel(user_id) : 'They'} will be able to open all files and their earlier versions, and will be
-        told that you added them. Somebody without an account needs an invitation.
+        notified that you added them. Somebody without an account needs an invitation.
       </p>
     </FormDialog>
   );

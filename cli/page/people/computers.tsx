@@ -29,11 +29,11 @@ interface ComputersProps {
 }
 
 export function Computers({ groupId, mayRetire = () => false, children }: ComputersProps) {
-  const { data: answer, refresh } = useQuery('list_computers', { group_id: groupId }, COMPUTERS_MS);
+  const { data, refresh } = useQuery('list_computers', { group_id: groupId }, COMPUTERS_MS);
   const [chosen, setChosen] = useState<ComputerRow | null>(null);
-  if (answer === null || (answer.computers.length === 0 && chosen === null)) return null;
-  const computers = answer.computers.filter(({ app_password }) => !app_password);
-  const apps = answer.computers.filter(({ app_password }) => app_password);
+  if (data === null || (data.computers.length === 0 && chosen === null)) return null;
+  const computers = data.computers.filter(({ app_password }) => !app_password);
+  const apps = data.computers.filter(({ app_password }) => app_password);
   const mayEnd = (user: Id) => user === userId.value || mayRetire(user);
   return (
     <>
@@ -92,7 +92,7 @@ interface ForgetProps {
 function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
   const params = { group_id: groupId, computer_id: computer.computer_id };
   const [suspended, setSuspended] = useState<readonly SuspendedLink[] | null>(null);
-  const { data: answer, problem } = useQuery('list_only_copies', suspended ? null : params, COMPUTERS_MS);
+  const { data, problem } = useQuery('list_only_copies', suspended ? null : params, COMPUTERS_MS);
   const isOwn = computer.user_id === userId.value;
   const forget = async () => {
     const retire = async () => {
@@ -134,10 +134,10 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
           {personName(computer.user_id)} or an operator must forget it everywhere. Operators do that under Server.
         </p>
       )}
-      {answer === null && <Loading problem={problem} />}
+      {data === null && <Loading problem={problem} />}
       <CopyList
-        copies={answer?.only_copies ?? []}
-        unnamed={answer?.unnamed}
+        copies={data?.only_copies ?? []}
+        unnamed={data?.unnamed}
         sentence={(count) => onlyCopiesSentence(count, computer)}
       />
       <footer>

@@ -38,8 +38,8 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
   const { user_id } = member;
   const name = member.display_name ?? user_id;
   const ofMember = { group_id: groupId, user_id };
-  const { data: answer } = useQuery('list_invitations', { group_id: groupId }, INVITATIONS_MS);
-  const codes = answer?.invitations.length ?? 0;
+  const { data } = useQuery('list_invitations', { group_id: groupId }, INVITATIONS_MS);
+  const codes = data?.invitations.length ?? 0;
   const changeRole = (role: 'member' | 'reader') =>
     attempt(() => rpc('change_role', { ...ofMember, role }), `${name} is a ${role} now.`).then(onDone);
   const makeAdmin = () => attempt(() => rpc('make_admin', ofMember), `${name} is an admin now.`).then(onDone);
@@ -91,7 +91,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
       <p>
         If you remove {name}, the group loses the files that only they have. Their links in this group stop working.
         {codes > 0 &&
-          ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${name}`}, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
+          ` ${plural(codes, 'invitation')} can still be used afterwards, ${data?.removals_hold ? 'under another name' : `also by ${name}`}, unless the removal ends ${codes === 1 ? 'it' : 'them'} because ${name} joined that way. Revoke any that ${name} may have seen.`}
       </p>
       <LastCopies groupId={groupId} userId={user_id}>
         <footer>

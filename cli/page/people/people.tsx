@@ -20,10 +20,10 @@ const PEOPLE_MS = 3_000;
 
 export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boolean }) {
   const ref = { group_id: groupId };
-  const { data: answer, problem, refresh } = useQuery('list_members', ref, PEOPLE_MS);
-  if (answer === null) return <Loading problem={problem} />;
-  const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
-  const managers = answer.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
+  const { data, problem, refresh } = useQuery('list_members', ref, PEOPLE_MS);
+  if (data === null) return <Loading problem={problem} />;
+  const isOwner = data.members.some(({ user_id, owner }) => owner && user_id === userId.value);
+  const managers = data.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
   const mayManage = (user: Id): boolean => isManager && user !== userId.value && (isOwner || !managers.includes(user));
   return (
     <div class="people">
@@ -31,15 +31,11 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
       <div class="head">
         <h2>Members</h2>
         {isManager && (
-          <AddMemberButton
-            groupId={groupId}
-            memberIds={answer.members.map(({ user_id }) => user_id)}
-            onAdded={refresh}
-          />
+          <AddMemberButton groupId={groupId} memberIds={data.members.map(({ user_id }) => user_id)} onAdded={refresh} />
         )}
         {isManager && <InviteButton groupId={groupId} />}
       </div>
-      <CardList rows={answer.members}>
+      <CardList rows={data.members}>
         {(member) => (
           <li key={member.user_id}>
             <Avatar name={member.display_name ?? member.user_id} isOnline={member.online} />
@@ -65,22 +61,22 @@ export function PeopleView({ groupId, isManager }: { groupId: Id; isManager: boo
       <EditRightsSetting
         groupId={groupId}
         isManager={isManager}
-        everyone={answer.everyone_edits === true}
+        everyone={data.everyone_edits === true}
         onChanged={refresh}
       />
       {isManager && <Invitations groupId={groupId} />}
       <Computers groupId={groupId} mayRetire={mayManage} />
       <div class="group-actions">
         {isManager && <NameButton of={{ kind: 'group', id: groupId }} text="Rename group" />}
-        <LeaveButton groupId={groupId} isLastMember={answer.members.length === 1} isStored={answer.stored === 'on'} />
+        <LeaveButton groupId={groupId} isLastMember={data.members.length === 1} isStored={data.stored === 'on'} />
       </div>
     </div>
   );
 }
 
 function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promise<void> }) {
-  const { data: answer, refresh } = useQuery('list_requests', { group_id: groupId }, PEOPLE_MS);
-  if (answer === null || answer.requests.length === 0) return null;
+  const { data, refresh } = useQuery('list_requests', { group_id: groupId }, PEOPLE_MS);
+  if (data === null || data.requests.length === 0) return null;
   const decide = (method: 'accept_request' | 'reject_request', user_id: Id, done: string) =>
     attempt(() => rpc(method, { group_id: groupId, user_id }), done).then(() =>
       Promise.all([refresh(), onDecided(), refreshGroups()]),
@@ -88,7 +84,7 @@ function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promis
   return (
     <>
       <h2>Asking to join</h2>
-      <CardList rows={answer.requests}>
+      <CardList rows={data.requests}>
         {({ user_id, display_name }) => (
           <li key={user_id} class="request">
             <Avatar name={display_name ?? user_id} />
@@ -120,12 +116,12 @@ function Requests({ groupId, onDecided }: { groupId: Id; onDecided: () => Promis
 
 /** Lists a group's valid invitations, or the user's own if `groupId` is null. */
 export function Invitations({ groupId }: { groupId: Id | null }) {
-  const { data: answer, refresh } = useQuery('list_invitations', { group_id: groupId }, PEOPLE_MS);
-  if (answer === null || answer.invitations.length === 0) return null;
+  const { data, refresh } = useQuery('list_invitations', { group_id: groupId }, PEOPLE_MS);
+  if (data === null || data.invitations.length === 0) return null;
   return (
     <>
       <h2>Invitations that still work</h2>
-      <InvitationList rows={answer.invitations} groupId={groupId} onRevoked={refresh} />
+      <InvitationList rows={data.invitations} groupId={groupId} onRevoked={refresh} />
     </>
   );
 }

@@ -19,14 +19,14 @@ interface LastCopiesProps {
 }
 
 export function LastCopies({ groupId, userId, sentence, children }: LastCopiesProps) {
-  const { data: answer, problem } = useQuery('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
-  if (answer === null) return <Loading problem={problem} />;
-  const copies = answer.only_copies;
+  const { data, problem } = useQuery('list_last_copies', { group_id: groupId, user_id: userId }, REFRESH_MS);
+  if (data === null) return <Loading problem={problem} />;
+  const copies = data.only_copies;
   const usual = (count: number): string => lastCopiesSentence(count, userId !== null);
   return (
     <>
       {copies ? (
-        <CopyList copies={copies} unnamed={answer.unnamed} sentence={sentence ?? usual} />
+        <CopyList copies={copies} unnamed={data.unnamed} sentence={sentence ?? usual} />
       ) : (
         <p>The server cannot tell whether every file has another copy.</p>
       )}

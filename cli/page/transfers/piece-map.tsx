@@ -10,11 +10,11 @@ const GAP_PX = 2;
 const COLOUR_COUNT = 6;
 
 export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: string }) {
-  const { data: answer } = useQuery('show_pieces', { group_id, file_name }, MAP_MS);
+  const { data } = useQuery('show_pieces', { group_id, file_name }, MAP_MS);
   const canvas = useRef<HTMLCanvasElement>(null);
   useEffect(() => {
-    if (!answer) return;
-    const redraw = () => draw(canvas.current!, answer.cells);
+    if (!data) return;
+    const redraw = () => draw(canvas.current!, data.cells);
     const scheme = matchMedia('(prefers-color-scheme: dark)');
     redraw();
     scheme.addEventListener('change', redraw);
@@ -23,9 +23,9 @@ export function PieceMap({ group_id, file_name }: { group_id: Id; file_name: str
       scheme.removeEventListener('change', redraw);
       removeEventListener('resize', redraw);
     };
-  }, [answer]);
-  if (!answer) return null;
-  const { users, cells } = answer;
+  }, [data]);
+  if (!data) return null;
+  const { users, cells } = data;
   const here = cells.filter((cell) => cell >= 0).length;
   return (
     <figure class="piece-map">

@@ -110,9 +110,9 @@ function stateOf({ note, state }: ShareRow): string {
 }
 
 function Shares() {
-  const { data: answer, problem, refresh } = useQuery('show_shares', { singles: true }, SHARES_MS);
-  if (answer === null) return <Loading problem={problem} />;
-  const { shares } = answer;
+  const { data, problem, refresh } = useQuery('show_shares', { singles: true }, SHARES_MS);
+  if (data === null) return <Loading problem={problem} />;
+  const { shares } = data;
   if (shares.length === 0) return null;
   const stop = ({ group_id, file_name }: ShareRow) =>
     attempt(

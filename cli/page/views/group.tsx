@@ -31,9 +31,9 @@ import { StoringDialog, StoringLine } from './storing.tsx';
 const STATUS_MS = 1_500;
 
 export function GroupView({ groupId }: { groupId: Id }) {
-  const { data: answer, problem, refresh } = useQuery('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
+  const { data, problem, refresh } = useQuery('show_folder', { group_id: groupId, brief: true }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
-  const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
+  const folder = !hasNone && data?.mode === 'two-way' ? data : null;
   const [isSharing, setIsSharing] = useState(false);
   const picker = useRef<HTMLInputElement>(null);
   const [, , tab = 'files', ...names] = currentRoute.value;
@@ -44,11 +44,11 @@ export function GroupView({ groupId }: { groupId: Id }) {
   const isManager = manages(groupId);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
   const problems = useMemo(
-    () => (answer && !hasNone ? folderProblemsOf(answer, isServerDown.value) : []),
-    [answer, hasNone, isServerDown.value],
+    () => (data && !hasNone ? folderProblemsOf(data, isServerDown.value) : []),
+    [data, hasNone, isServerDown.value],
   );
   const isStopped = problems[0]?.severity === 'stopped';
-  const progress = `${answer?.status} ${answer?.devices.filter(({ up_to_date }) => up_to_date).length}`;
+  const progress = `${data?.status} ${data?.devices.filter(({ up_to_date }) => up_to_date).length}`;
   const statusLine = folder && (
     <StatusLine folder={folder} problems={problems} isStale={problem !== null} onChanged={refresh} />
   );
@@ -79,10 +79,10 @@ export function GroupView({ groupId }: { groupId: Id }) {
         )}
       </GroupHead>
       {statusLine ??
-        ((hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />)}
+        ((hasNone || data) && <SyncOffer groupId={groupId} kept={hasNone ? null : data} onChanged={refresh} />)}
       {!folder && problems.length > 0 && (
         <div class="status-line">
-          <ProblemList folder={answer!} problems={problems} onChanged={refresh} />
+          <ProblemList folder={data!} problems={problems} onChanged={refresh} />
         </div>
       )}
       {!isStopped && <CopyWarning groupId={groupId} progress={progress} />}
@@ -99,7 +99,7 @@ export function GroupView({ groupId }: { groupId: Id }) {
           groupId={groupId}
           directory={directory}
           canEdit={folder !== null}
-          hasFolder={!hasNone && answer !== null}
+          hasFolder={!hasNone && data !== null}
           isStopped={isStopped || (folder !== null && problem !== null)}
           onShare={share}
         />

@@ -8,7 +8,7 @@ import type { Result } from '../../../codec/wire/rpc-types.ts';
 import { plural } from '../../render/numbers.ts';
 import { lastNameOf, parentOf, pathOf } from '../../render/paths.ts';
 import { RequestError, rpc } from '../api/server.ts';
-import { EntryLink, LinkedFile } from '../files/entry-link.tsx';
+import { EntryAnchor, OpenedFile } from '../files/entry-anchor.tsx';
 import { NoActivity } from '../files/history.tsx';
 import { Loading, useQuery } from '../state/live.tsx';
 import { groupName, personLabel } from '../state/names.ts';
@@ -48,20 +48,20 @@ export function HomeView(): JSX.Element {
         />
       </label>
       {text === '' ? <Recent /> : <SearchResults text={text} />}
-      {viewedGroup !== undefined && <LinkedFile key={viewedGroup} groupId={viewedGroup} />}
+      {viewedGroup !== undefined && <OpenedFile key={viewedGroup} groupId={viewedGroup} />}
     </section>
   );
 }
 
 function Recent(): JSX.Element {
-  const { data: answer, problem } = useQuery('list_recent', {}, RECENT_MS);
-  if (answer === null || (problem && !isInBanner(problem))) return <NoActivity problem={problem} />;
-  if (answer.rows.length === 0) return <p class="empty">There are no recent changes to show.</p>;
+  const { data, problem } = useQuery('list_recent', {}, RECENT_MS);
+  if (data === null || (problem && !isInBanner(problem))) return <NoActivity problem={problem} />;
+  if (data.rows.length === 0) return <p class="empty">There are no recent changes to show.</p>;
   return (
     <>
       <h2>Recent changes</h2>
       <ul aria-label="Recent changes">
-        {answer.rows.map((row) => {
+        {data.rows.map((row) => {
           const path = row.present_path ?? pathOf(row.file_name!);
           return (
             <Row
@@ -165,9 +165,9 @@ function Row({ groupId, path, isDirectory, isGone = false, at, children }: RowPr
       {isGone ? (
         <a href={hrefTo('group', groupId, 'history')}>{cells}</a>
       ) : (
-        <EntryLink groupId={groupId} path={path} isDirectory={isDirectory} onOpen={nameGroup}>
+        <EntryAnchor groupId={groupId} path={path} isDirectory={isDirectory} onOpen={nameGroup}>
           {cells}
-        </EntryLink>
+        </EntryAnchor>
       )}
     </li>
   );

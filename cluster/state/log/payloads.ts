@@ -49,7 +49,7 @@ const passwordHashSchema = v.strictObject({
 export type PasswordHash = v.InferOutput<typeof passwordHashSchema>;
 
 /** A password that an administrator sets. `is_drawn`: it was generated, so its user is prompted to replace it. */
-const operatorsPasswordSchema = v.strictObject({
+const assignedPasswordSchema = v.strictObject({
   user_id: idSchema,
   password: passwordHashSchema,
   is_drawn: since(RULES_SINCE.passwordResets, v.optional(v.literal(true))),
@@ -187,7 +187,7 @@ export const payloads = {
   operator_confirm: since(RULES_SINCE.operators, v.strictObject(withCode)),
   operator_reset_password: since(
     RULES_SINCE.operators,
-    v.strictObject({ ...operatorsPasswordSchema.entries, ...ofIssuedCode }),
+    v.strictObject({ ...assignedPasswordSchema.entries, ...ofIssuedCode }),
   ),
 
   share_file: v.strictObject(ofManifest),
@@ -258,7 +258,7 @@ export const payloads = {
   /** From a gateway, under its own key. */
   report_downloads: since(RULES_SINCE.audit, v.strictObject(downloadReportEntries)),
   /** From the cluster admin. */
-  add_user: since(6, operatorsPasswordSchema),
+  add_user: since(6, assignedPasswordSchema),
   remove_user: since(
     2,
     v.strictObject({ user_id: idSchema, successor: since(RULES_SINCE.operators, v.optional(idSchema)) }),
@@ -266,7 +266,7 @@ export const payloads = {
   set_operator: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema, on: v.boolean() })),
   suspend_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
   resume_user: since(RULES_SINCE.operators, v.strictObject({ user_id: idSchema })),
-  reset_password: since(2, operatorsPasswordSchema),
+  reset_password: since(2, assignedPasswordSchema),
   reset_second_factor: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
   issue_login_code: since(RULES_SINCE.secondFactor, v.strictObject(ofIssuedCode)),
   remove_group: since(2, v.strictObject({ group_id: idSchema })),

@@ -1,5 +1,5 @@
 // The upgrade to log rules 8, which record who has used an invitation, and what a retired computer had. Earlier rules
-// recorded neither, so both are inferred here. In doubt, a later removal revokes or names too much.
+// recorded neither, so both are inferred here. If unsure, a later removal revokes or names too much.
 
 import { isInvitationExhausted } from '../access/open-invitations.ts';
 import { type Group, type Invitation, Redemption, type User } from '../model/records.ts';

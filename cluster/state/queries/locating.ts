@@ -16,7 +16,7 @@ import type { State } from '../model/state.ts';
 import { findContent, mayFetchVersion, versionsOf, versionsWithContent } from '../tree/versions.ts';
 import { allPiecesServable, type FileParams, peerInfo, type ServablePiecesOf } from './queries.ts';
 
-/** As `ofVersion` in codec/tracker/tracker-events.ts. */
+/** As `versionSelectorFields` in codec/tracker/tracker-events.ts. */
 export interface ContentParams extends FileParams {
   readonly version?: number | undefined;
   readonly manifest_hash?: Uint8Array | undefined;

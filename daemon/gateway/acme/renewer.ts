@@ -61,7 +61,7 @@ export class Renewer {
   #retryAtMs = 0;
   #backoff = new Backoff();
   /** The renewal time that the CA suggests for this certificate, and when to poll again. */
-  #info = { renewAtMs: Infinity, askAtMs: 0, backoff: new Backoff() };
+  #info = { renewAtMs: Infinity, pollAtMs: 0, backoff: new Backoff() };
   /** The consecutive renewals on the CA's suggestion, and the time of the last. See `suggestionPauseMs`. */
   #followed = { count: 0, atMs: 0 };
   /** The content of the request file, once it was noticed. */
@@ -154,12 +154,12 @@ export class Renewer {
     const issued = this.#issued;
     const info = this.#info;
     const nowMs = Date.now();
-    if (nowMs < Math.max(info.askAtMs, this.#limits.paused_until ?? 0)) return;
+    if (nowMs < Math.max(info.pollAtMs, this.#limits.paused_until ?? 0)) return;
     if (!issued || issued.validToDate.getTime() < nowMs) return;
     try {
       const answer = await fetchRenewalInfo(this.#args.directory, issued, signal);
-      const { renewAtMs = Infinity, pollAgainInMs: askAgainInMs = RENEWAL_INFO_INTERVAL.maxMs } = answer ?? {};
-      this.#info = { renewAtMs, askAtMs: nowMs + askAgainInMs, backoff: new Backoff() };
+      const { renewAtMs = Infinity, pollAgainInMs = RENEWAL_INFO_INTERVAL.maxMs } = answer ?? {};
+      this.#info = { renewAtMs, pollAtMs: nowMs + pollAgainInMs, backoff: new Backoff() };
       if (renewAtMs > nowMs) this.#followed.count = 0;
       else if (this.#wantedAtMs > nowMs)
         this.#log.warn("the new certificate is due already, and is kept for now: check this computer's clock");
@@ -169,7 +169,7 @@ export class Renewer {
         this.#report();
       }
     } catch (error) {
-      info.askAtMs = nowMs + Math.max(info.backoff.delayAfter(error), pauseMsAfter(error));
+      info.pollAtMs = nowMs + Math.max(info.backoff.delayAfter(error), pauseMsAfter(error));
       this.#log.debug({ why: (error as Error).message }, 'the renewal information cannot be read');
     }
   }
@@ -201,7 +201,7 @@ export class Renewer {
     const soonestMs = Date.now() + Math.max(1_000, Math.round((validToDate.getTime() - validFromDate.getTime()) / 3));
     this.#renewAtMs = Math.max(renewalTimeOf(certificate.parsed), soonestMs);
     if (this.#info.renewAtMs <= Date.now()) this.#followed = { count: this.#followed.count + 1, atMs: Date.now() };
-    this.#info = { renewAtMs: Infinity, askAtMs: 0, backoff: new Backoff() };
+    this.#info = { renewAtMs: Infinity, pollAtMs: 0, backoff: new Backoff() };
     this.#write(CERTIFICATE_FILES.issued, pem);
     this.#endRequest();
     [this.#limits, this.#problem, this.#backoff] = [before, null, new Backoff()];

@@ -111,7 +111,8 @@ export function defaultDataDir(env: NodeJS.ProcessEnv): string {
 }
 
 function strandedOf(flags: ReturnType<typeof parse>): StrandedArguments | null {
-  const [copyTo, discard] = [flags['copy-to'], flags.discard] as (string | undefined)[];
+  const copyTo = flags['copy-to'] as string | undefined;
+  const discard = flags.discard as string | undefined;
   if (flags.stranded !== true) {
     if (copyTo === undefined && discard === undefined) return null;
     throw usage('--copy-to and --discard need --stranded');

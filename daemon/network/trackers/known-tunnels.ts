@@ -20,7 +20,7 @@ export class KnownTunnels {
     this.#stored = settings.get('tunnels') ?? { told: null, used: null };
   }
 
-  get told(): string | null {
+  get advertised(): string | null {
     return this.#stored.told;
   }
 

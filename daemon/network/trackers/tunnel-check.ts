@@ -17,7 +17,7 @@ export async function checkTunnel({
   identity,
   trust,
 }: TrackerClient): Promise<{ url: string; problem: string | null } | null> {
-  const url = tunnels.told;
+  const url = tunnels.advertised;
   if (url === null) return null;
   try {
     await probeTracker(tunnelRoutesOf(url, tunnels.proxy.variables), {

@@ -121,7 +121,7 @@ const MIGRATIONS: readonly string[] = [
   // 1 if the copy was sent for publishing as the newest version but no response arrived. It may be an edit that exists
   // only on this disk.
   'ALTER TABLE earlier_copies ADD COLUMN unanswered INTEGER NOT NULL DEFAULT 0;',
-  // Folders. Each has a database of its own for its trees (folder/store/folder-db.ts).
+  // Folders. Each has a database of its own for its trees (folder/engine/database/folder-db.ts).
   `CREATE TABLE folders (
      id       TEXT PRIMARY KEY, -- names its marker and its database
      user_id  TEXT NOT NULL,    -- whose folder
@@ -131,8 +131,8 @@ const MIGRATIONS: readonly string[] = [
      settings TEXT NOT NULL,    -- JSON: folder-records.ts
      UNIQUE (user_id, group_id, path)
    ) STRICT;`,
-  // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and
-  // stopped_files.
+  // Watches and keeps become folders, both on one path a two-way folder. commands/import.ts takes over their shares
+  // and stopped_files.
   `INSERT OR IGNORE INTO folders
      SELECT lower(hex(randomblob(16))), k.user_id, k.group_id, k.path, k.inode, json_object(
        'mode', iif(w.path IS NULL, 'receive', 'two-way'),

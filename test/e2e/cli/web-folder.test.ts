@@ -231,7 +231,7 @@ atPage(
       'c (ann).txt': 'Plan\nann\nEnd',
     });
     a.remove('data');
-    await page.getByText('Did you mean to change so many files?').waitFor();
+    await page.getByText('Did you mean to change this many files?').waitFor();
     await inspect(page, 'guard');
     await click(page, 'Get the files back');
     await a.untilHas('data/7.txt', '7');

@@ -22,7 +22,9 @@ const photo = (fill: string) =>
   `<svg xmlns="http://www.w3.org/2000/svg" width="600" height="400"><rect width="600" height="400" fill="${fill}"/><script>document.title='ran'</script></svg>`;
 
 const world = new World({ trackerCount: 1 });
-let [gateway, browser, a] = [] as unknown as [Gateway, Browser, Folder];
+let gateway: Gateway;
+let browser: Browser;
+let a: Folder;
 
 test.before(async () => {
   if (reason) return;

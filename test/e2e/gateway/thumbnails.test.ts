@@ -33,7 +33,11 @@ const PATIENT = { decodeMsMax: 120_000, idleMs: 120_000 };
 const log = pino({ level: 'silent' });
 
 const world = new World({ trackerCount: 1 });
-let [vips, gateway, scene, a, bob] = [] as unknown as [typeof Vips, Gateway, Scene, Folder, Daemon];
+let vips: typeof Vips;
+let gateway: Gateway;
+let scene: Scene;
+let a: Folder;
+let bob: Daemon;
 
 /** Red on the left and blue on the right as it is stored, and so red at the top once it is upright. */
 function photo(green = 0): Buffer {

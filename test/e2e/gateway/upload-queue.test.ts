@@ -25,7 +25,10 @@ const DATE = new Date('2019-05-04T03:02:01Z');
 const CHUNK = 8 * MIB;
 
 const world = new World({ trackerCount: 1 });
-let [gateway, browser, a, member] = [] as unknown as [Gateway, Browser, Folder, Visitor];
+let gateway: Gateway;
+let browser: Browser;
+let a: Folder;
+let member: Visitor;
 /** No computer syncs this group, so the spool has the only copy of its files. */
 let unsynced: Pick<Folder, 'member' | 'group'>;
 

@@ -32,7 +32,9 @@ const world = new World({ trackerCount: 1 });
 const TRAP = `http://${hostIn(world, 199)}:8080/trap`;
 let trapCount = 0;
 const trap = createServer((_, response) => response.end()).on('connection', () => trapCount++);
-let [gateway, browser, a] = [] as unknown as [Gateway, Browser, Folder];
+let gateway: Gateway;
+let browser: Browser;
+let a: Folder;
 
 const words = (text: string) => `<w:r><w:t>${text}</w:t></w:r>`;
 const cell = (address: string, text: string) => `<c r="${address}" t="inlineStr"><is><t>${text}</t></is></c>`;

@@ -24,8 +24,8 @@ export function usageOf({ trees, archived, contents }: Workspace): Usage {
   const usage = { usedBytes: 0, releasedBytes: 0 };
   for (const held of trees.heldContents()) usage.usedBytes += cost(held);
   for (const page of archived.pages(1_000))
-    for (const { local, disposition: fate, isVerified } of page)
-      usage[fate === 'evicted' && !isVerified ? 'releasedBytes' : 'usedBytes'] += cost(local);
+    for (const { local, disposition, isVerified } of page)
+      usage[disposition === 'evicted' && !isVerified ? 'releasedBytes' : 'usedBytes'] += cost(local);
   return usage;
 }
 

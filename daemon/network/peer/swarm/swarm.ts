@@ -42,7 +42,7 @@ export interface SwarmEvents {
   onTicket?(connection: PeerConnection, ticket: Uint8Array): void;
 }
 
-export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keepLimiter'> {
+export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'backgroundLimiter'> {
   readonly downLimiter: Pick<Limiter, 'rate' | 'take'>;
   readonly file: PieceFile;
   /** The bitfield of verified pieces at the start. */

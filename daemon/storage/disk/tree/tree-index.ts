@@ -1,5 +1,5 @@
 // The index of a shared directory: its tree document, and each file's name on disk and stat data at hashing time. It is
-// stored with the share (store/share-store.ts).
+// stored with the share (storage/database/share-table.ts).
 //
 //   ┌─────────────┬────────┬──────────────────────────────────────────────────────────────────────────────────────┐
 //   │document u32 │document│files × (inode i64, mtime ns i64, path bytes u16, path on this disk; 0 bytes: as listed)│

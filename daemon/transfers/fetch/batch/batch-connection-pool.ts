@@ -69,8 +69,8 @@ export class BatchConnectionPool {
  * once.
  */
 function isOver(entry: Entry): boolean {
-  const { failure, stalledMs: owedMs } = entry.connection;
-  const pauseMs = { older: OLDER_MS, unresponsive: owedMs, interrupted: 0 }[failure!.kind];
+  const { failure, stalledMs } = entry.connection;
+  const pauseMs = { older: OLDER_MS, unresponsive: stalledMs, interrupted: 0 }[failure!.kind];
   entry.retryAtMs ??= performance.now() + pauseMs;
   return performance.now() >= entry.retryAtMs;
 }

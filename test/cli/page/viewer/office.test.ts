@@ -30,7 +30,8 @@ const CASES = [
   ...Object.entries(WORKBOOKS).map(([name, one]) => ({ ...one, name, kind: 'xlsx' as const })),
 ];
 
-let [browser, page] = [] as unknown as [Browser, Page];
+let browser: Browser;
+let page: Page;
 
 test.before(async () => {
   if (noBrowser) return;

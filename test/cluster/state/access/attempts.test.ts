@@ -30,7 +30,7 @@ function fail(world: World, user_id: string, remote = REMOTE, daemon = 'guesser'
   return world.run(daemon, 'login_failed', { user_id, remote });
 }
 /** For a daemon that would try now. */
-function callOptions(world: World, userId: string, remote = REMOTE, daemon = 'guesser'): number {
+function waitMsOf(world: World, userId: string, remote = REMOTE, daemon = 'guesser'): number {
   const { state, at } = world;
   return loginWaitMs(
     state,
@@ -43,12 +43,12 @@ test('the first five failures cost nothing, then the wait doubles up to its limi
   const world = new World().people('alice');
   for (let i = 0; i < 5; i++) {
     refused(fail(world, 'alice', `10.0.0.${i}`), 'BAD_CREDENTIALS');
-    assert.is(callOptions(world, 'alice'), 0);
+    assert.is(waitMsOf(world, 'alice'), 0);
   }
   const waits: number[] = [];
   for (let i = 0; i < 11; i++) {
     refused(fail(world, 'alice', `10.0.1.${i}`), 'BAD_CREDENTIALS');
-    waits.push(callOptions(world, 'alice'));
+    waits.push(waitMsOf(world, 'alice'));
     world.at += waits.at(-1)!;
   }
   assert.equal(waits.slice(0, 4), [1000, 2000, 4000, 8000]);
@@ -91,13 +91,13 @@ test('during a wait neither the right nor a wrong password is tried, and the mes
   const world = new World().people('alice');
   for (let i = 0; i < 7; i++) {
     fail(world, 'alice');
-    if (i < 6) world.at += callOptions(world, 'alice');
+    if (i < 6) world.at += waitMsOf(world, 'alice');
   }
   const { reply } = refused(world.login('alice', 'd'), 'TOO_MANY_ATTEMPTS');
   assert.ok(!reply.ok && /Wait 2 seconds/.test(reply.error.message));
-  const before = callOptions(world, 'alice');
+  const before = waitMsOf(world, 'alice');
   refused(fail(world, 'alice'), 'TOO_MANY_ATTEMPTS');
-  assert.is(callOptions(world, 'alice'), before, 'it does not count');
+  assert.is(waitMsOf(world, 'alice'), before, 'it does not count');
   world.at += before;
   ok(world.login('alice', 'd'));
   assert.is(world.state.failures.user.size, 0, 'a success forgives the account');
@@ -110,7 +110,7 @@ test('an unknown user is treated like a known one', () => {
     const a = fail(known, 'alice');
     const b = fail(unknown, 'ghost');
     assert.equal(a.reply, b.reply);
-    assert.is(callOptions(known, 'alice'), callOptions(unknown, 'ghost'));
+    assert.is(waitMsOf(known, 'alice'), waitMsOf(unknown, 'ghost'));
     known.at += 1500;
     unknown.at += 1500;
   }
@@ -119,8 +119,8 @@ test('an unknown user is treated like a known one', () => {
 test('an address that guesses at many accounts waits, others do not', () => {
   const world = new World().people('alice');
   for (let i = 0; i < 21; i++) refused(fail(world, `user${i}`), 'BAD_CREDENTIALS');
-  assert.ok(callOptions(world, 'alice') > 0);
-  assert.is(callOptions(world, 'alice', '10.9.9.9'), 0);
+  assert.ok(waitMsOf(world, 'alice') > 0);
+  assert.is(waitMsOf(world, 'alice', '10.9.9.9'), 0);
   refused(world.login('alice', 'd'), 'TOO_MANY_ATTEMPTS');
   world.at += 1000;
   ok(world.login('alice', 'd'));
@@ -131,7 +131,7 @@ test('rules 1: failures are forgotten after a quiet hour, and their number is bo
   const world = new World().people('alice');
   for (let i = 0; i < 6; i++) fail(world, 'alice');
   world.at += FAILURES_TTL_MS + 1;
-  assert.is(callOptions(world, 'alice'), 0);
+  assert.is(waitMsOf(world, 'alice'), 0);
   refused(fail(world, 'alice'), 'BAD_CREDENTIALS');
   assert.is(world.state.failures.user.get('alice')?.count, 1);
   for (let i = 0; i < FAILURE_ENTRIES_MAX + 50; i++) fail(world, `ghost${i}`, `a${i}`);
@@ -145,26 +145,26 @@ test('a user is never kept waiting by strangers on a daemon that was logged in b
   ok(world.run('alice', 'logout', {}));
   // Whenever a wait is over, a stranger guesses again.
   for (let i = 0; i < 30; i++) {
-    world.at += callOptions(world, 'alice');
+    world.at += waitMsOf(world, 'alice');
     refused(fail(world, 'alice', `10.0.0.${i}`), 'BAD_CREDENTIALS');
-    assert.is(callOptions(world, 'alice', REMOTE, 'alice'), 0);
+    assert.is(waitMsOf(world, 'alice', REMOTE, 'alice'), 0);
   }
-  assert.is(callOptions(world, 'alice'), LOGIN_WAIT_MAX_MS);
+  assert.is(waitMsOf(world, 'alice'), LOGIN_WAIT_MAX_MS);
   ok(world.login('alice'));
-  assert.is(callOptions(world, 'alice'), LOGIN_WAIT_MAX_MS, 'nor does that help the strangers');
+  assert.is(waitMsOf(world, 'alice'), LOGIN_WAIT_MAX_MS, 'nor does that help the strangers');
   refused(world.login('alice', 'new laptop'), 'TOO_MANY_ATTEMPTS');
   world.at += LOGIN_WAIT_MAX_MS;
   ok(world.login('alice', 'new laptop'));
-  assert.is(callOptions(world, 'alice', REMOTE, 'new laptop'), 0);
+  assert.is(waitMsOf(world, 'alice', REMOTE, 'new laptop'), 0);
 });
 
 test('nor by a colleague who guesses from the same address', () => {
   const world = World.ofToday().people('alice');
   for (let i = 0; i < 25; i++) {
-    world.at += callOptions(world, `user${i}`);
+    world.at += waitMsOf(world, `user${i}`);
     refused(fail(world, `user${i}`), 'BAD_CREDENTIALS');
   }
-  assert.ok(callOptions(world, 'alice') > 0);
+  assert.ok(waitMsOf(world, 'alice') > 0);
   ok(world.login('alice'));
 });
 
@@ -183,13 +183,13 @@ test('a known daemon that guesses waits for itself, and keeps nobody else out', 
 test('guesses under many names neither flush the count of an account nor slow its user down', () => {
   const world = World.ofToday().people('alice');
   for (let i = 0; i < 8; i++) {
-    world.at += callOptions(world, 'alice');
+    world.at += waitMsOf(world, 'alice');
     fail(world, 'alice', `10.0.0.${i}`);
   }
-  const before = callOptions(world, 'alice', '10.1.1.1');
+  const before = waitMsOf(world, 'alice', '10.1.1.1');
   assert.is(before, 4_000);
   for (let i = 0; i < FAILURE_ENTRIES_MAX + 50; i++) fail(world, `ghost${i}`, `a${i}`);
-  assert.is(callOptions(world, 'alice', '10.1.1.1'), before);
+  assert.is(waitMsOf(world, 'alice', '10.1.1.1'), before);
   assert.is(world.state.failures.nobody.size, FAILURE_ENTRIES_MAX);
   assert.is(world.state.failures.address.size, FAILURE_ENTRIES_MAX);
   ok(world.login('alice'));
@@ -204,7 +204,7 @@ test('while others guess, a user gets into a new computer with an invitation of 
   const guess = (daemon: string, invitation_id: string) =>
     world.run(daemon, 'login_failed', { user_id: 'alice', remote: REMOTE, invitation_id });
   for (let i = 0; i < 7; i++) {
-    world.at += callOptions(world, 'alice');
+    world.at += waitMsOf(world, 'alice');
     fail(world, 'alice');
   }
   invite('bob', 'bbbbbbbbbbbb');
@@ -249,15 +249,15 @@ for (const [what, offMs] of [
     world.at += offMs;
     fails();
     world.at += 1_000;
-    assert.is(callOptions(world, 'alice'), 0);
+    assert.is(waitMsOf(world, 'alice'), 0);
     fails();
     world.at += 1_000 - offMs;
     // The leader notices, and logs something.
     ok(world.runCluster('expire', { sessions: [] }));
-    assert.ok(callOptions(world, 'alice') <= 2_000);
-    world.at += callOptions(world, 'alice');
+    assert.ok(waitMsOf(world, 'alice') <= 2_000);
+    world.at += waitMsOf(world, 'alice');
     fails();
-    assert.is(callOptions(world, 'alice'), 4_000);
+    assert.is(waitMsOf(world, 'alice'), 4_000);
     world.at += 4_000;
     ok(world.login('alice', 'new laptop'));
     // The daemons' exactly-once clients outlived it as well.

@@ -13,13 +13,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { CERTIFICATE_FILES, readCertificateStatus } from '../../../../codec/control/acme.ts';
+import { HOUR_MS } from '../../../../codec/time.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
 import { limitsAt, nextOrderAllowedAtMs } from '../../../../daemon/gateway/acme/schedule.ts';
 import { parseArguments } from '../../../../daemon/gateway/process/arguments.ts';
 
 const test = suite('daemon/gateway acme');
 const DOMAIN = 'files.example.org';
-const HOUR_MS = 3_600_000;
 const root = mkdtempSync(join(tmpdir(), 'mt-acme-'));
 const pem = await makeServerCertificate('127.0.0.1', Date.now());
 let answer: (response: ServerResponse, path: string) => unknown;

@@ -15,13 +15,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeServerCertificate } from '../../../../codec/auth/server-certificate.ts';
 import { RENEWAL_REQUEST_FILE, readCertificateStatus } from '../../../../codec/control/acme.ts';
+import { DAY_MS } from '../../../../codec/time.ts';
 import { certificateIdOf, fetchRenewalInfo } from '../../../../daemon/gateway/acme/renewal-info.ts';
 import { Renewer } from '../../../../daemon/gateway/acme/renewer.ts';
 import { until } from '../../../harness/until.ts';
 
 const test = suite('daemon/gateway early renewal');
 const DOMAIN = 'files.example.test';
-const DAY_MS = 86_400_000;
 /** The key identifier of the example in RFC 9773 §4.1. */
 const KEY_ID = { hex: '69885b6b87464041e1b37b847ba0ae2cde01c8d4', text: 'aYhba4dGQEHhs3uEe6CuLN4ByNQ' };
 const FIRST = `${KEY_ID.text}.AQ`;

@@ -249,7 +249,8 @@ test(
 test(
   "after a day a partial upload is deleted, and a WebDAV client's file is kept as an upload",
   withSpool(async ({ spool, stored }) => {
-    const [partial] = [await stage(spool, 'partial'), await stage(spool, 'temporary', { kind: 'dav' })];
+    const partial = await stage(spool, 'partial');
+    await stage(spool, 'temporary', { kind: 'dav' });
     await spool.expireStaged(partial.touched_at + STAGED_TTL_MS - 1, signal);
     assert.is(spool.staging.ownedBy('l').length, 2);
     await spool.expireStaged(Date.now() + STAGED_TTL_MS, signal);

@@ -3,15 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import pino from 'pino';
 import { suite } from 'uvu';
-import * as assert from 'uvu/assert';
-import {
-  fingerprintOf,
-  makeClusterKeyPem,
-  makeDaemonIdentity,
-  parseClusterKeyPem,
-} from '../../../../codec/auth/identity.ts';
+import { fingerprintOf, makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../../../codec/auth/identity.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
@@ -26,6 +19,8 @@ import { timed } from '../../../harness/budget.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
 import { until } from '../../../harness/until.ts';
 import { CLUSTER_KEY, ScriptedTracker } from '../../scripted-tracker.ts';
+import pino from 'pino';
+import * as assert from 'uvu/assert';
 
 const test = suite('tracker-client');
 const SESSION = 'a'.repeat(32);
@@ -326,7 +321,12 @@ test('a dial that waits in the queue of a slow tracker has more time than one th
   await new Promise<void>((resolve) => queue.listen(0, '127.0.0.1', resolve));
   cleanups.push(() => queue.close());
   const at = { host: '127.0.0.1', port: (queue.address() as { port: number }).port };
-  const options = { identity, trust: client([address]).trust, signal: new AbortController().signal, timeoutFactor: 0.1 };
+  const options = {
+    identity,
+    trust: client([address]).trust,
+    signal: new AbortController().signal,
+    timeoutFactor: 0.1,
+  };
   const patient = dialTracker(at, { ...options, queueTimeoutFactor: 100 });
   await until('it is queued', () => waiting.length === 1);
   await failsWith('TRACKER_UNREACHABLE', dialTracker(at, options));

@@ -6,7 +6,7 @@ import { localGroups } from '../state/page-state.ts';
 import { directoryHref } from './files.tsx';
 import { OpenFile, openFile } from './open-file.tsx';
 
-interface EntryLinkProps {
+interface EntryAnchorProps {
   readonly groupId: Id;
   readonly path: string;
   readonly isDirectory: boolean;
@@ -16,10 +16,10 @@ interface EntryLinkProps {
 }
 
 /**
- * An anchor to an entry. A file opens in `LinkedFile`, so the view behind it keeps its state. In a new tab, it opens
+ * An anchor to an entry. A file opens in `OpenedFile`, so the view behind it keeps its state. In a new tab, it opens
  * above its directory.
  */
-export function EntryLink({ groupId, path, isDirectory, onOpen, children }: EntryLinkProps): JSX.Element {
+export function EntryAnchor({ groupId, path, isDirectory, onOpen, children }: EntryAnchorProps): JSX.Element {
   if (isDirectory) return <a href={directoryHref(groupId, path)}>{children}</a>;
   const open = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return;
@@ -34,6 +34,6 @@ export function EntryLink({ groupId, path, isDirectory, onOpen, children }: Entr
   );
 }
 
-export function LinkedFile({ groupId }: { groupId: Id }): JSX.Element {
+export function OpenedFile({ groupId }: { groupId: Id }): JSX.Element {
   return <OpenFile groupId={groupId} entries={[]} hasFolder={localGroups.value.includes(groupId)} onLast={null} />;
 }
