@@ -352,7 +352,6 @@ const CASES: Case[] = [
     params: { group_id: 'lab' },
     json: { group_id: 'lab', stored: 'on' },
     shows: /The server stores lab/,
-    besides: 'list_computers',
   },
   {
     words: ['list_seeders', 'lab', 'photos/'],
