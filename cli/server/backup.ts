@@ -20,7 +20,7 @@ import { markerError } from './backup-marker.ts';
 import { newestBackups } from './backup-names.ts';
 import type { ServerOptions } from './documents.ts';
 import { defaultGatewayDir, readDocument, storedOptions, writeDocument } from './files.ts';
-import { offsiteSteps, storeSteps } from './restore-steps.ts';
+import { offsiteSteps, storeSteps, unknownFolderSteps } from './restore-steps.ts';
 import { runMt } from './run-mt.ts';
 import { STORE_OFF, storeDataDir, storeDirectoryOf } from './store.ts';
 
@@ -207,7 +207,7 @@ function remainingSteps(
     ...(server?.folders.length || server?.has_store
       ? server.folders.flatMap(stepsOf)
       : ['mt sync <group_id> <directory>, for each group whose files this computer should have']),
-    ...(server && !files ? offsiteSteps(server) : []),
+    ...(server && !files ? [...unknownFolderSteps(server), ...offsiteSteps(server)] : []),
     ...(server && alone
       ? []
       : ['Retire the old server, so that nobody waits for it: mt computers --forget <computer>']),

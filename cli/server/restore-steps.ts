@@ -32,3 +32,11 @@ export function offsiteSteps({ offsite }: ServerBackup): string[] {
       : `Off-site copies are off. If the old server made them, resume them: ${command}`,
   ];
 }
+
+/** Returns the step for a backup that could not list the personal daemon's folders, as of a stopped server. */
+export function unknownFolderSteps({ user_id }: ServerBackup): string[] {
+  if (user_id !== null) return [];
+  return [
+    'If your own daemon synced, kept or shared files on the old server, it may have had the only copies. Copy those directories too, and repeat mt sync, mt keep or mt watch for each.',
+  ];
+}

@@ -1,11 +1,14 @@
 // A real server of release 0.6.0 that syncs a group gets a store, while a laptop stays on that release.
+// A store of release 0.7.0 is upgraded too.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { VERSION } from '../../../cli/client/version.ts';
 import type { ServerStatus } from '../../../cli/server/status.ts';
 import type { ComputerRow } from '../../../codec/control/computer-api.ts';
+import { orNull } from '../../../codec/or-null.ts';
 import { contentOf } from '../../harness/folders.ts';
 import { hostIn } from '../../harness/gateway.ts';
 import { writeFiles } from '../../harness/offsite.ts';
@@ -77,6 +80,47 @@ test(
     await until('the laptop has given it up', () => !existsSync(laptop.path('M/minutes.txt')));
     await onLaptop('download_file', 'management', 'minutes.txt', 'copy.txt');
     safety.is(readFileSync(laptop.path('copy.txt'), 'utf8'), 'changed');
+  }),
+);
+
+test(
+  'a store of release 0.7.0 catches up with the paths that it has ignored',
+  withComputers(async (add, world) => {
+    const server = add('server');
+    world.bins = unpackRelease('0.7.0', world.dir);
+    const { options } = onLoopback(server, world);
+    await server.ok('server', 'start', '--registration', 'invited', '--store', 'Groups', ...options);
+    const { password } = JSON.parse(await server.text('trackerd', 'users', 'add', 'ann', '--json'));
+    await server.ok('login', 'ann', password);
+    await server.ok('create_group', 'lab', '--team');
+    writeFiles(server.path('Team'), { 'kept.mov': 'kept', 'edited.mov': 'first', 'removed.mov': 'removed' });
+    await server.ok('sync', 'lab', 'Team');
+    await server.ok('wait', 'lab', '--everyone');
+    await server.ok('ignore', 'lab', '*.mov');
+    await server.ok('wait', 'lab', '--everyone');
+    writeFiles(server.home, { 'edited.mov': 'second', 'late.mov': 'late' });
+    await server.ok('upload_file', 'edited.mov', 'lab', '--replace', '--force');
+    await server.ok('upload_file', 'late.mov', 'lab');
+    await server.ok('remove_file', 'lab', 'removed.mov');
+    await server.ok('wait', 'lab', '--everyone');
+    await server.ok('server', 'stop');
+    const stored = (): (string | null)[] =>
+      ['kept', 'edited', 'late', 'removed'].map((name) =>
+        orNull(() => readFileSync(server.path(`Groups/lab/${name}.mov`), 'utf8')),
+      );
+    assert.equal(stored(), ['kept', 'first', null, 'removed']);
+
+    world.bins = BINS;
+    await server.ok('server', 'start');
+    const expected = ['kept', 'second', 'late', null];
+    await until('the store has caught up', () => isDeepStrictEqual(stored(), expected)).finally(() =>
+      safety.equal(stored(), expected),
+    );
+
+    // A planned move takes its backup from a stopped server, whose daemon cannot list its folders.
+    await server.ok('server', 'stop');
+    await server.ok('server', 'backup', 'last.backup');
+    safety.match(await add('next').text('server', 'restore', server.path('last.backup')), 'Copy those directories too');
   }),
 );
 
