@@ -20,6 +20,7 @@ import { startDataPlane } from './data-plane.ts';
 import { FolderScrub } from './folder/scrub/folder-scrub.ts';
 import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
+import { TreeDownloads } from './folder/subtree/tree-downloads.ts';
 import { TopFolder } from './folder/top-folder/top-folder.ts';
 import type { DataPlane, IdentityPort } from './network/flow/ports.ts';
 import { TrackerClient } from './network/trackers/client.ts';
@@ -120,7 +121,8 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       isStore: (): boolean => session.isStore,
     });
     shares.folders = folders;
-    const copies = new LocalCopies([shareHolder(shares), folders.contents]);
+    const trees = new TreeDownloads(() => shares.session?.userId ?? null);
+    const copies = new LocalCopies([shareHolder(shares), folders.contents, trees]);
 
     const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: {
@@ -176,6 +178,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       trust,
       session,
       ...sharing,
+      trees,
       copies,
       folders,
       modes,
@@ -239,7 +242,8 @@ interface SharingDeps {
 /** Builds the parts that create and maintain single shares. */
 function startSharing(deps: SharingDeps, closers: (() => unknown)[]) {
   const { args, pool, client, shares, folders, dataPlane, log } = deps;
-  const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
+  const hasher = new FileHasher(pool);
+  const uploads = new Uploads({ shares, hasher, client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.lowerBoundMs();
   const maintenance = new ShareMaintenance({ shares, pool, dataPlane, directory, nowMs, log });
@@ -247,7 +251,7 @@ function startSharing(deps: SharingDeps, closers: (() => unknown)[]) {
   const sources = [maintenance.scrub, new FolderScrub({ folders, checker: new PieceChecker(pool), log })];
   const scrubber = new Scrubber({ sources, rates: () => dataPlane.rates(), log }, args.scrub);
   closers.push(() => scrubber.close());
-  return { shares, uploads, maintenance, scrubber };
+  return { shares, hasher, uploads, maintenance, scrubber };
 }
 
 /**

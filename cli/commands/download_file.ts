@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { ControlApi, DownloadRow } from '../../codec/control/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/base/shell-word.ts';
@@ -12,7 +12,7 @@ import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { groupArg, pathArg } from '../input/arguments.ts';
 import { pathBelow } from '../input/group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { ProgressBar, progressText, type TransferProgress } from '../render/progress.ts';
+import { ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
 import { formatSize, parseVersion, plural, shortHash } from '../render/units.ts';
 
 export default class DownloadFile extends BaseCommand {
@@ -27,7 +27,7 @@ A directory needs twice its size on the disk while it is fetched for the first t
 
 Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
 
-Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once, file by file. Run it again to fetch what is new; nothing is deleted.`;
+Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once. Run it again to continue after an interruption, or to fetch what is new; nothing is deleted.`;
   static override examples = [
     'mt download_file lab node.tar',
     {
@@ -49,6 +49,7 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
   };
   static override flags = {
     force: Flags.boolean({ description: 'Replace a file that is already there' }),
+    update: Flags.boolean({ description: 'Succeed if the destination is up to date already' }),
     detach: Flags.boolean({ description: 'Start the download and return at once' }),
     version: Flags.string({ description: 'An earlier version, if somebody still has it', helpValue: 'NUMBER' }),
     peer: Flags.string({ description: 'Fetch only from this member', helpValue: 'USER_ID' }),
@@ -82,21 +83,37 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
     const version = flags.version === undefined ? null : parseVersion(flags.version);
     const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
     const { path, fileName: file_name } = typed;
-    const { force, detach, json, quiet, progress } = flags;
+    const { force, update, detach, json, quiet, progress } = flags;
     const root = (await this.folders()).find((one) => one.group_id === group_id && one.mode === 'two-way')?.path;
     const isInFolder = root !== undefined && pathBelow([root], destination) !== null;
     if (isInFolder && args.destination_path === undefined && version === null) {
       if (peer !== null) this.warning('A folder fetches from every member who has the file, so --peer has no effect.');
-      const answer = await downloadInPlace(this.rpc.bind(this), { group_id, path, root, force, detach });
+      const answer = await downloadInPlace(this.rpc.bind(this), {
+        group_id,
+        path,
+        root,
+        force: force || update,
+        detach,
+      });
       if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
     }
     const bar = new ProgressBar(path, json || quiet || detach);
+    const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
     const request = { group_id, path, destination, force, detach, peer };
-    const outcome = typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar) : 'none';
+    const outcome =
+      typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar, onEvent) : 'none';
     if (outcome === 'fetched') return;
-    const onEvent = (row: DownloadRow) => (progress ? this.#report(row) : bar.update(row));
     try {
-      const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
+      const params = {
+        group_id,
+        file_name,
+        destination,
+        force,
+        detach,
+        peer,
+        ...(version !== null && { version }),
+        ...(update && { update }),
+      };
       const result = await this.rpc('download_file', params, { unbounded: true, onEvent });
       bar.stop();
       if (isInFolder && pathBelow([root], result.destination) !== path) {
@@ -125,8 +142,8 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
   async #fetchSubdirectory(
     request: Params<ControlApi, 'download_subdirectory'>,
     bar: ProgressBar,
+    onEvent: (event: TransferProgress) => void,
   ): Promise<'fetched' | 'none' | 'old daemon'> {
-    const onEvent = (progress: TransferProgress) => bar.update(progress);
     const fetching = this.rpc('download_subdirectory', request, { unbounded: true, onEvent });
     const answer = await unlessTooOld(fetching).finally(() => bar.stop());
     if (!answer?.fetched) return answer ? 'none' : 'old daemon';
@@ -138,11 +155,6 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
         : 'The downloads run in the background. Watch them with: mt show_downloads --watch';
     this.done(answer.fetched, sentence);
     return 'fetched';
-  }
-
-  #report(row: DownloadRow): void {
-    if (this.globals.json) process.stdout.write(`${JSON.stringify(row)}\n`);
-    else process.stderr.write(`${progressText(row)}\n`);
   }
 }
 

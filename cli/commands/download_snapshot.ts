@@ -1,18 +1,25 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
 import { groupArg } from '../input/arguments.ts';
 import { requireSnapshotName } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { ProgressBar, printProgress, type TransferProgress } from '../render/progress.ts';
 import { formatSize, plural } from '../render/units.ts';
 
 export default class DownloadSnapshot extends BaseCommand {
   static override description =
-    'Writes exactly the files of a snapshot into a new or empty directory, which does not sync. If it fails, the directory stays empty.';
+    `Writes exactly the files of a snapshot into a new or empty directory, which does not sync.
+
+The files appear when all of them have arrived. After an interruption, the same command continues with what was fetched.
+
+With --update, a directory that holds a snapshot of the group becomes equal to this one, and only what differs is fetched. If you changed or added files there, nothing is touched; --force moves them to <directory>.old.`;
   static override examples = [
     'mt download_snapshot lab submitted paper-data',
+    { description: 'Move on to a later snapshot:', command: 'mt download_snapshot lab revised paper-data --update' },
     { description: 'Verify a copy:', command: 'mt download_snapshot lab submitted paper-data --check' },
   ];
   static override args = {
@@ -20,7 +27,15 @@ export default class DownloadSnapshot extends BaseCommand {
     name: Args.string({ required: true, ignoreStdin: true, description: 'The snapshot' }),
     directory: Args.string({ required: true, ignoreStdin: true, description: 'A new or empty directory' }),
   };
-  static override flags = { check: Flags.boolean({ description: 'Only compare the directory with the snapshot' }) };
+  static override flags = {
+    check: Flags.boolean({ description: 'Only compare the directory with the snapshot' }),
+    update: Flags.boolean({ description: 'Also accept a directory that holds a snapshot of this group' }),
+    force: Flags.boolean({ description: 'With --update: move changed and added files to <directory>.old' }),
+    progress: Flags.boolean({
+      description:
+        'Print progress also without a terminal: as lines on stderr, or as one JSON document per line with --json',
+    }),
+  };
   static override errors = [
     ...READ_ERRORS,
     'INVALID_NAME',
@@ -41,12 +56,21 @@ export default class DownloadSnapshot extends BaseCommand {
     const group_id = requireId('group', args.group_id);
     const name = requireSnapshotName(args.name);
     const directory = this.absolutePath(args.directory);
-    const params = { group_id, name, directory, check: flags.check, timeout_ms: this.timeoutMs };
-    const { files, size } = await this.rpc('download_snapshot', params, { unbounded: true });
-    const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
-    const text = flags.check
+    const { check, update, force, json, quiet, progress } = flags;
+    if (force && !update) throw new MtError('USAGE', '--force needs --update', 'Add --update, or leave --force out.');
+    if (check && update)
+      throw new MtError('USAGE', '--check and --update exclude each other', 'Leave one of them out.');
+    const params = { group_id, name, directory, check, timeout_ms: this.timeoutMs, ...(update && { update, force }) };
+    const bar = new ProgressBar(name, json || quiet);
+    const onEvent = (event: TransferProgress) => (progress ? printProgress(event, json) : bar.update(event));
+    const result = await this.rpc('download_snapshot', params, { unbounded: true, onEvent }).finally(() => bar.stop());
+    const { files, size, bytes_fetched = size, kept_in } = result;
+    if (kept_in) this.warning(`Your changed and added files were moved to ${escapeForTerminal(kept_in)}.`);
+    const fetched = !check && bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
+    const contents = `${plural(files, 'file')}, ${formatSize(size)}${fetched}`;
+    const text = check
       ? `${escapeForTerminal(directory)} equals the snapshot ${name}`
       : `Wrote ${name} to ${escapeForTerminal(directory)}`;
-    this.done({ group_id, name, directory, files, size }, `${text}: ${contents}.`);
+    this.done({ group_id, name, directory, ...result }, `${text}: ${contents}.`);
   }
 }

@@ -12,9 +12,9 @@ import { formatDuration, formatRate, formatSize, percentOf, plural, timeLeftMs }
 export interface TransferProgress {
   bytes_done: number;
   size: number;
-  rate?: number;
+  rate?: number | undefined;
   peers?: number;
-  reason?: string | null;
+  reason?: string | null | undefined;
 }
 
 const BAR_COLUMNS_MIN = 8;
@@ -25,6 +25,12 @@ const GAP = '  ';
 const FULL = '█';
 const EMPTY = '░';
 const FRAME_MS = 125;
+
+/** Prints one line of `--progress`: JSON on stdout, or text on stderr. */
+export function printProgress(progress: TransferProgress, asJson: boolean): void {
+  if (asJson) process.stdout.write(`${JSON.stringify(progress)}\n`);
+  else process.stderr.write(`${progressText(progress)}\n`);
+}
 
 export class ProgressBar {
   readonly #title: string;

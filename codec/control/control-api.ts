@@ -328,6 +328,8 @@ export const controlApi = {
         detach: v.boolean(),
         /** Fetch only from this user's daemons. */
         peer: v.nullable(idSchema),
+        /** A destination that is up to date is no error. */
+        update: v.optional(v.boolean()),
         /** An earlier version; null or absent for the newest. */
         version: v.optional(v.nullable(countSchema)),
       },

@@ -8,6 +8,7 @@ import { groupFields } from '../tracker/logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
 import { historySinceSchema } from '../tracker/tree-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
+import { treeProgressSchema } from './tree-progress.ts';
 
 const pathsSchema = v.array(v.string());
 
@@ -87,8 +88,23 @@ export const rewindApi = {
   /**
    * Downloads a snapshot into a directory. `check` only compares, and fails with INTEGRITY if the directory differs.
    */
-  download_snapshot: change(
-    { ...snapshotFields, directory: pathSchema, check: v.boolean() },
-    v.strictObject({ files: countSchema, size: countSchema }),
-  ),
+  download_snapshot: {
+    ...change(
+      {
+        ...snapshotFields,
+        directory: pathSchema,
+        check: v.boolean(),
+        update: v.optional(v.boolean()),
+        force: v.optional(v.boolean()),
+      },
+      v.strictObject({
+        files: countSchema,
+        size: countSchema,
+        bytes_fetched: v.optional(countSchema),
+        /** The directory into which `force` has moved the user's changes. */
+        kept_in: v.optional(v.string()),
+      }),
+    ),
+    event: treeProgressSchema,
+  },
 } as const;

@@ -41,6 +41,9 @@ import { since } from './since.ts';
 import { groupStoreStatusSchema, storeCopiesEntries } from './store-api.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 
+/** The most files in one `record_shares`. A tracker answers nobody while it applies them. */
+export const RECORDED_SHARES_MAX = 250;
+
 export const groupFields = { group_id: idSchema };
 export const memberFields = { group_id: idSchema, user_id: idSchema };
 export const fileFields = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
@@ -214,6 +217,17 @@ const daemonCommands = {
   begin_download: command(contentFields),
   /** Makes this daemon a seeder after a complete download. */
   record_share: command(contentFields),
+  /** As `record_share` for each file. `refused` has the indexes of those for which it would fail. */
+  record_shares: command(
+    {
+      ...groupFields,
+      files: v.pipe(
+        v.array(v.strictObject({ file_name: fileNameSchema, manifest_hash: sha256Schema })),
+        v.maxLength(RECORDED_SHARES_MAX),
+      ),
+    },
+    { since: 8, result: v.strictObject({ refused: v.array(countSchema) }) },
+  ),
   /** Removes this daemon's share of a file, or its cancelled download. */
   stop_share: command(fileFields),
   /** Removes this daemon's share of one content of a file, and keeps its other versions. */

@@ -32,6 +32,7 @@ const INDEPENDENT: ReadonlySet<CommandType> = new Set([
   'login_failed',
   'begin_download',
   'record_share',
+  'record_shares',
 ]);
 
 type Commit = Extract<Command, { readonly type: 'commit' }>;

@@ -26,6 +26,7 @@ const PASSIVE: Passive = {
   leave_group: always,
   begin_download: always,
   record_share: always,
+  record_shares: always,
   stop_share: always,
   drop_copy: always,
   give_up_copy: always,

@@ -3,6 +3,7 @@
 import type { FileRef } from '../../../codec/ids.ts';
 import type { Folders } from '../../folder/service/folders.ts';
 import type { Modes } from '../../folder/service/modes.ts';
+import type { TreeDownloads } from '../../folder/subtree/tree-downloads.ts';
 import type { TopFolder } from '../../folder/top-folder/top-folder.ts';
 import type { DataPlane } from '../../network/flow/ports.ts';
 import type { TrackerClient } from '../../network/trackers/client.ts';
@@ -11,6 +12,7 @@ import type { ClusterTrust } from '../../network/trackers/trust.ts';
 import type { Reachability } from '../../session/reachability.ts';
 import type { Session } from '../../session/session.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
+import type { FileHasher } from '../../storage/disk/hash.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
 import type { DaemonReader } from '../../transfers/reader/daemon-reader.ts';
 import type { Scrubber } from '../../transfers/shares/integrity/scrubber.ts';
@@ -26,6 +28,8 @@ export interface ControlContext {
   readonly copies: LocalCopies;
   readonly maintenance: ShareMaintenance;
   readonly uploads: Uploads;
+  readonly hasher: FileHasher;
+  readonly trees: TreeDownloads;
   readonly folders: Folders;
   readonly modes: Modes;
   readonly top: TopFolder;

@@ -1,17 +1,16 @@
 // Control methods about rewinds and named snapshots. They need no folder on this computer.
 
-import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { rewindApi } from '../../../codec/control/rewind-api.ts';
 import { isMtError, MtError, nullOn } from '../../../codec/errors.ts';
 import type { SnapshotEntry, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { fileError, isErrno } from '../../base/system/disk-error.ts';
-import { hexOf } from '../../base/system/hex.ts';
 import { type Deleted, restoreDirectory } from '../../folder/rewind/restore.ts';
 import { rewind } from '../../folder/rewind/rewind.ts';
 import { trackersOfGroup } from '../../folder/rewind/trackers.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../../folder/subtree/download-snapshot.ts';
+import { totalSize } from '../../folder/subtree/write-subtree.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { type ControlContext, callOptions } from '../base/context.ts';
 import { publishForSnapshot } from '../base/local-changes.ts';
@@ -22,7 +21,10 @@ export function rewindHandlers({
   folders,
   modes,
   dataPlane,
-  uploads,
+  shares,
+  hasher,
+  trees,
+  about,
 }: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
   const entriesOf = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotEntry[]> => {
     let page = await client.read('list_snapshot_entries', { group_id, name, after: null }, wait);
@@ -66,30 +68,29 @@ export function rewindHandlers({
     },
     list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
       client.read('list_snapshot_names', { group_id }, callOptions(rest, signal)),
-    download_snapshot: async ({ group_id, name, directory, check, ...rest }, { signal }) => {
-      const entries = await entriesOf(group_id, name, callOptions(rest, signal));
+    download_snapshot: async (params, { signal, emit }) => {
+      const { group_id, name, directory, check, update = false, force = false } = params;
+      const entries = await entriesOf(group_id, name, callOptions(params, signal));
       const ports: SnapshotPorts = {
         groupId: group_id,
         transfers: dataPlane,
         copies,
-        hashOf: async (path) => {
-          const request = {
-            path,
-            groupId: group_id,
-            mode: 'add',
-            timeoutMs: undefined,
-            signal,
-            onProgress: () => {},
-          } as const;
-          return hexOf(manifestHash(encodeManifest(await uploads.computeManifest(request))));
-        },
+        shares,
+        hasher,
+        trees,
+        dataDir: about.dataDir,
+        folderRoots: (await folders.active()).map(({ record }) => record.path),
         signal,
+        onProgress: emit,
       };
-      await (check ? checkSnapshot : writeSnapshot)(entries, directory, ports).catch((error: unknown) => {
+      const work = check
+        ? checkSnapshot(entries, directory, ports).then(() => ({ bytesFetched: 0, keptIn: null }))
+        : writeSnapshot(entries, { name, directory, update, force }, ports);
+      const { bytesFetched, keptIn } = await work.catch((error: unknown) => {
         throw isErrno(error) && !isMtError(error) ? fileError(error, directory) : error;
       });
-      const files = entries.filter(({ hash }) => hash !== null);
-      return { files: files.length, size: files.reduce((sum, { size }) => sum + size, 0) };
+      const files = entries.filter(({ hash }) => hash !== null).length;
+      return { files, size: totalSize(entries), bytes_fetched: bytesFetched, ...(keptIn && { kept_in: keptIn }) };
     },
   };
 }

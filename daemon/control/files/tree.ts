@@ -25,7 +25,7 @@ export function treeHandlers(
       return { folders: records.map(({ groupId, path, mode }) => ({ group_id: groupId, path, mode })) };
     },
     list_tree: async (params, { signal }) => ({
-      entries: await listTree(context.client, params, callOptions(params, signal)),
+      entries: (await listTree(context.client, params, callOptions(params, signal))).map(({ hash, ...entry }) => entry),
     }),
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
@@ -39,10 +39,11 @@ export function treeHandlers(
       );
       if (top?.path !== path || top.kind !== 'directory') return { fetched: null };
       const ports: SubdirectoryPorts = {
-        download: (params, onProgress) => {
-          signal.throwIfAborted();
-          return context.dataPlane.download(params, { signal, onProgress });
-        },
+        transfers: context.dataPlane,
+        client: context.client,
+        shares: context.shares,
+        trees: context.trees,
+        signal,
         copyOf: (fileName) => ({
           path: pathOfCopy(context, { groupId, fileName }),
           isOutdated: isCopyOutdated(context, { groupId, fileName }),

@@ -1,186 +1,198 @@
-// Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from
-// there.
+// Makes a directory equal to a named snapshot, or compares the two. A first download is an update of an empty
+// directory: scan, stage what is missing, then install. The files are not shared afterwards.
 
-import { writeFileSync } from 'node:fs';
-import { chmod, cp, lstat, mkdir, readdir, rename, rm, utimes } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { TreeProgressEvent } from '../../../codec/control/tree-progress.ts';
 import { MtError, withCommand } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { HAS_MODES } from '../../../codec/system/base/users.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import type { FileRef } from '../../../codec/ids.ts';
 import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
-import { hexOf } from '../../base/system/hex.ts';
-import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
+import { DirectoryHandle } from '../../base/system/directory-handle.ts';
+import type { FolderTransfers } from '../../network/flow/folder-ports.ts';
 import type { LocalCopies } from '../../storage/local-content/copies.ts';
-import { hasTarget, screenEntries, writeSubtree } from './write-subtree.ts';
+import type { Shares } from '../../transfers/shares/registry.ts';
+import { diskPathWithin } from '../disk/root.ts';
+import { installSnapshot, LocalChanges } from './install-snapshot.ts';
+import { type Found, type Hashing, type Signature, scanTree, signatureOf, statOrNull } from './scan-tree.ts';
+import { SnapshotRecord } from './snapshot-record.ts';
+import { STAGING, stageSnapshot } from './stage-snapshot.ts';
+import type { Offers, TreeDownloads } from './tree-downloads.ts';
+import { TreeProgress } from './tree-progress.ts';
+import { listed, screenEntries, totalSize } from './write-subtree.ts';
 
-const BATCH_FILES_MAX = 500;
-const LISTED_MAX = 20;
-/** The staging directory. A fixed ignore rule matches it, so no snapshot of a folder has it. */
-const STAGING = '.mt-tmp-snapshot';
-
-export interface SnapshotPorts {
+export interface SnapshotPorts extends Hashing {
   readonly groupId: string;
   readonly transfers: FolderTransfers;
   readonly copies: LocalCopies;
-  /** The manifest hash, in hex, of a file or directory on this disk. */
-  readonly hashOf: (path: string) => Promise<string>;
-  readonly signal: AbortSignal;
+  readonly shares: Pick<Shares, 'retractPartials'>;
+  readonly trees: TreeDownloads;
+  readonly dataDir: string;
+  /** The roots of this computer's folders, of all groups. */
+  readonly folderRoots: readonly string[];
+  onProgress(event: TreeProgressEvent): void;
+}
+
+interface Request {
+  readonly name: string;
+  readonly directory: string;
+  readonly update: boolean;
+  readonly force: boolean;
+}
+
+interface Written {
+  readonly bytesFetched: number;
+  /** Where the user's changes were moved to, if there were any. */
+  readonly keptIn: string | null;
 }
 
 /**
- * Writes a snapshot into an empty directory. After a failure the directory is empty again.
+ * Writes a snapshot into a directory. After a failure, the same request continues with what was fetched.
  * @param entries sorted by path.
  */
 export async function writeSnapshot(
   entries: readonly SnapshotEntry[],
-  directory: string,
+  request: Request,
   ports: SnapshotPorts,
-): Promise<void> {
-  const isHere = (manifestHash: Uint8Array) => ports.copies.has({ groupId: ports.groupId, manifestHash }, 'own');
-  const lost = entries.filter(
-    ({ hash, size, source }) => hash !== null && size > 0 && source === null && !isHere(hash),
-  );
-  if (lost.length > 0) {
-    const paths = named(lost.map(({ path }) => path));
-    throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
-  }
+): Promise<Written> {
   const [refusal] = screenEntries(entries).refusals;
   if (refusal) {
     const advice = withCommand('Nothing was written. Fetch the files that you need with ', 'mt download_file', '.');
     throw new MtError(refusal.code, `The snapshot contains "${refusal.path}", and ${refusal.reason}`, advice);
   }
-  await requireEmpty(directory);
-  const staging = join(directory, STAGING);
-  const root = join(staging, 'tree');
-  await mkdir(root, { recursive: true });
-  try {
-    await writeSubtree(entries, { root, isNew: true, fetch: (files) => fill(files, { root, staging }, ports) });
-    for (const name of await readdir(root)) await rename(join(root, name), join(directory, name));
-  } finally {
-    await ports.transfers.discardStaging(staging, new Set());
-    await rm(staging, { recursive: true, force: true });
+  const stats = await stat(request.directory).catch(() => null);
+  if (stats && !stats.isDirectory()) throw notEmpty(request.directory);
+  if (!stats) {
+    requireSources(entries, ports);
+    await mkdir(request.directory, { recursive: true });
   }
-}
-
-async function requireEmpty(directory: string): Promise<void> {
-  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    if (error.code === 'ENOTDIR') return [directory];
-    throw error;
-  });
-  if (names.some((name) => name !== STAGING)) {
-    throw new MtError(
-      'DESTINATION_EXISTS',
-      `${directory} is not an empty directory`,
-      withCommand('Name a new one, or add ', '--check', ' to compare.'),
-    );
-  }
-  // What a killed daemon left.
-  await rm(join(directory, STAGING), { recursive: true, force: true });
-}
-
-/**
- * Writes the snapshot's files and bundles. Every creation is exclusive, so nothing is written over a twin that differs
- * only in case.
- */
-async function fill(
-  entries: readonly SnapshotEntry[],
-  { root, staging }: { root: string; staging: string },
-  ports: SnapshotPorts,
-): Promise<readonly SnapshotEntry[]> {
-  const { groupId, transfers, signal } = ports;
-  const ofKind = (kind: SnapshotEntry['kind']) => entries.filter((entry) => entry.kind === kind);
-  const wantedOf = ({ path, source, hash, size }: SnapshotEntry): WantedContent => {
-    return { fileName: source ?? fileNameOfPath(path), hash: hexOf(hash!), sizeBytes: size, basis: null };
+  await using directory = await DirectoryHandle.openUserPath(request.directory);
+  const announced: { file: FileRef; manifestHash: Uint8Array }[] = [];
+  const onAnnounced = (fileName: string, manifestHash: Uint8Array): void => {
+    announced.push({ file: { groupId: ports.groupId, fileName }, manifestHash });
   };
-  const small = ofKind('file').filter(({ size }) => size <= SMALL_FILE_BYTES_MAX);
-  const write = (twins: readonly SnapshotEntry[], bytes: Uint8Array): void => {
-    for (const { path } of twins) writeFileSync(join(root, path), bytes, { flag: 'wx' });
-  };
-  write(
-    small.filter(({ size }) => size === 0),
-    new Uint8Array(),
+  return await ports.trees.run(ports.groupId, directory.path, (offers) =>
+    synchronize(entries, request, { ...ports, directory, offers, onAnnounced }).finally(() =>
+      ports.shares.retractPartials(announced),
+    ),
   );
-  const filled = small.filter(({ size }) => size > 0);
-  const contents = [...Map.groupBy(filled, (entry) => hexOf(entry.hash!)).values()];
-  for (let start = 0; start < contents.length; start += BATCH_FILES_MAX) {
-    const batch = contents.slice(start, start + BATCH_FILES_MAX);
-    const items = batch.map(([first]) => wantedOf(first!));
-    const onContent = (index: number, bytes: Uint8Array): void => write(batch[index]!, bytes);
-    const [error] = (await transfers.fetchBatch({ groupId, items, signal, onContent })).values();
-    if (error) throw error;
-  }
-  for (const entry of [...ofKind('file').filter(({ size }) => size > SMALL_FILE_BYTES_MAX), ...ofKind('bundle')]) {
-    const wanted = wantedOf(entry);
-    const destination = join(staging, wanted.hash);
-    const final = join(root, entry.path);
-    if (!(await copyLocal(entry.hash!, destination, ports)))
-      await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
-    if (await lstat(final).catch(() => null))
-      throw new MtError('FILE_EXISTS', `This disk confuses "${entry.path}" with another name`);
-    // A local copy has its source's mode.
-    if (entry.kind === 'file') await chmod(destination, (await lstat(destination)).mode & ~0o111);
-    await rename(destination, final);
-  }
-  for (const { path, mtime_ms } of ofKind('file'))
-    if (mtime_ms !== null) await utimes(join(root, path), new Date(mtime_ms), new Date(mtime_ms));
-  return entries;
 }
 
-/**
- * Copies a content from this computer. It needs no manifest, which the trackers may have forgotten.
- * @returns false if this computer has no such content.
- */
-async function copyLocal(manifestHash: Uint8Array, destination: string, ports: SnapshotPorts): Promise<boolean> {
-  for (const { path } of ports.copies.find({ groupId: ports.groupId, manifestHash }, 'own')) {
-    const copied = cp(path, destination, { recursive: true, verbatimSymlinks: true }).then(() =>
-      ports.hashOf(destination),
-    );
-    if ((await copied.catch(() => null)) === hexOf(manifestHash)) return true;
-    await rm(destination, { recursive: true, force: true });
+interface Run extends SnapshotPorts {
+  readonly directory: DirectoryHandle;
+  readonly offers: Offers;
+  onAnnounced(fileName: string, manifestHash: Uint8Array): void;
+}
+
+async function synchronize(entries: readonly SnapshotEntry[], request: Request, run: Run): Promise<Written> {
+  const root = run.directory.path;
+  const record = new SnapshotRecord({ ...run, root });
+  const wanted = signaturesOf(entries);
+  const found = await scanDestination(wanted, request, record, run);
+  const isInFolder = run.folderRoots.some((folder) => diskPathWithin(folder, root) !== null);
+  const changes = new LocalChanges(root, { force: request.force, isInFolder });
+  changes.requireMovable(found.flatMap(({ path, signature }) => (signature === null ? path : [])));
+
+  const isRight = ({ path, signature }: Found): boolean => signature === wanted.get(path);
+  const right = new Set(found.filter(isRight).map(({ path }) => path));
+  const obsolete = found.filter((one) => !isRight(one));
+  const missing = entries.filter(({ path }) => !right.has(path));
+  const bases = new Map(obsolete.flatMap(({ path, content }) => (content ? [[path, content.hash]] : [])));
+  for (const { content } of found) if (content) run.offers.own.set(content.hash, content);
+  requireSources(missing, run);
+  requireNoTwins(missing, right, root);
+
+  using progress = new TreeProgress(totalSize(entries), run.onProgress);
+  for (const entry of entries) if (entry.hash && right.has(entry.path)) progress.complete(entry);
+  await stageSnapshot(withAncestors(missing, entries), { ...run, root, progress, bases, peer: null });
+
+  const old = obsolete.flatMap(({ path, signature }): [string, Signature][] => (signature ? [[path, signature]] : []));
+  record.write({ unfinished: request.name, entries: [...old, ...wanted] });
+  await installSnapshot({ ...run, obsolete, missing, changes });
+  await run.transfers.discardStaging(join(root, STAGING), new Set());
+  await rm(run.directory.at(STAGING), { recursive: true, force: true });
+  record.write({ unfinished: null, entries: [...wanted] });
+  return { bytesFetched: progress.bytesFetched, keptIn: changes.keptIn };
+}
+
+/** Lists what the directory has. @throws MtError DESTINATION_EXISTS if this request may not write there. */
+async function scanDestination(
+  wanted: ReadonlyMap<string, Signature>,
+  { name, directory, update }: Request,
+  record: SnapshotRecord,
+  run: Run,
+): Promise<Found[]> {
+  const root = run.directory.path;
+  if ((await readdir(root)).every((entry) => entry === STAGING)) return [];
+  const written = await record.read();
+  if (!update && written?.unfinished !== name) throw notEmpty(directory);
+  if (run.folderRoots.some((folder) => folder === root || diskPathWithin(root, folder) !== null))
+    throw new MtError('DESTINATION_EXISTS', `${directory} is or contains a synced folder`, 'Name a new directory.');
+  const known = Map.groupBy([...(written?.entries ?? []), ...wanted], ([path]) => path);
+  const expectedAt = (path: string): Signature[] => known.get(path)?.map(([, signature]) => signature) ?? [];
+  const found = (await scanTree(root, expectedAt, run)).filter(({ path }) => path !== STAGING);
+  // An exact copy needs no record. It may have been moved here, or written before there were records.
+  if (written || (found.length === wanted.size && found.every(({ signature }) => signature !== null))) return found;
+  throw new MtError(
+    'DESTINATION_EXISTS',
+    `${directory} is not known to hold a snapshot of ${run.groupId}`,
+    'Name a new directory. If this one is an exact copy of a snapshot, update it to that snapshot first.',
+  );
+}
+
+function requireSources(entries: readonly SnapshotEntry[], { copies, groupId }: SnapshotPorts): void {
+  const lost = entries.filter(
+    ({ hash, size, source }) =>
+      hash && size > 0 && source === null && !copies.has({ groupId, manifestHash: hash }, 'own'),
+  );
+  if (lost.length === 0) return;
+  const paths = listed(lost.map(({ path }) => path));
+  throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
+}
+
+/** Refuses a new name that this disk takes for one that stays, such as `README` beside `readme`. */
+function requireNoTwins(missing: readonly SnapshotEntry[], staying: ReadonlySet<string>, root: string): void {
+  const byFolded = new Map([...staying].map((path) => [path.toLowerCase(), path]));
+  for (const { path } of missing) {
+    const twin = byFolded.get(path.toLowerCase());
+    if (twin && statOrNull(join(root, path))?.ino === statOrNull(join(root, twin))?.ino)
+      throw new MtError('FILE_EXISTS', `This disk confuses "${path}" with "${twin}"`);
   }
-  return false;
+}
+
+function withAncestors(some: readonly SnapshotEntry[], all: readonly SnapshotEntry[]): SnapshotEntry[] {
+  const paths = new Set(['']);
+  for (const entry of some) for (let { path } = entry; !paths.has(path); path = parentOf(path)) paths.add(path);
+  return all.filter(({ path }) => paths.has(path));
+}
+
+function signaturesOf(entries: readonly SnapshotEntry[]): Map<string, Signature> {
+  return new Map(entries.map((entry) => [entry.path, signatureOf(entry)]));
+}
+
+function notEmpty(directory: string): MtError {
+  return new MtError(
+    'DESTINATION_EXISTS',
+    `${directory} is not an empty directory`,
+    withCommand('Name a new one. If it holds a snapshot, add ', '--update', ', or --check to compare.'),
+  );
 }
 
 /** Compares a directory with a snapshot. @throws MtError INTEGRITY, naming the differences. */
 export async function checkSnapshot(
   entries: readonly SnapshotEntry[],
   directory: string,
-  ports: SnapshotPorts,
+  hashing: Hashing,
 ): Promise<void> {
-  const expected = new Map(entries.map((entry) => [entry.path, entry]));
+  const unseen = signaturesOf(entries);
+  const expectedAt = (path: string): Signature[] => (unseen.has(path) ? [unseen.get(path)!] : []);
   const differences: string[] = [];
-  const visit = async (diskPath: string, prefix: string): Promise<void> => {
-    for (const name of (await readdir(diskPath)).sort()) {
-      ports.signal.throwIfAborted();
-      const path = prefix + name.normalize();
-      const entry = expected.get(path);
-      expected.delete(path);
-      if (path === '.mt-kept' && !entry) continue;
-      if (!entry) differences.push(`${path} (extra)`);
-      else if (!(await matches(entry, join(diskPath, name), ports))) differences.push(`${path} (differs)`);
-      else if (entry.kind === 'directory') await visit(join(diskPath, name), `${path}/`);
-    }
-  };
-  await visit(directory, '');
-  for (const path of expected.keys()) differences.push(`${path} (missing)`);
+  for (const { path, signature } of await scanTree(directory, expectedAt, hashing)) {
+    const isExpected = unseen.delete(path);
+    if (signature === null && path !== '.mt-kept') differences.push(`${path} (${isExpected ? 'differs' : 'extra'})`);
+  }
+  for (const path of unseen.keys()) differences.push(`${path} (missing)`);
   if (differences.length === 0) return;
-  const message = `${directory} differs from the snapshot: ${named(differences)}`;
+  const message = `${directory} differs from the snapshot: ${listed(differences)}`;
   throw new MtError('INTEGRITY', message, 'For an exact copy, download the snapshot into a new directory.');
-}
-
-async function matches(entry: SnapshotEntry, diskPath: string, { hashOf }: SnapshotPorts): Promise<boolean> {
-  const stats = await lstat(diskPath);
-  if (entry.kind === 'directory') return stats.isDirectory();
-  if (entry.kind === 'link') return hasTarget(diskPath, entry.target);
-  const isSameMode = !HAS_MODES || entry.executable === ((stats.mode & 0o100) !== 0);
-  const isAlike =
-    entry.kind === 'bundle' ? stats.isDirectory() : stats.isFile() && stats.size === entry.size && isSameMode;
-  return isAlike && (await hashOf(diskPath)) === hexOf(entry.hash!);
-}
-
-function named(items: readonly string[]): string {
-  const more = items.length > LISTED_MAX ? `, and ${items.length - LISTED_MAX} more` : '';
-  return items.slice(0, LISTED_MAX).join(', ') + more;
 }

@@ -10,7 +10,7 @@ import { forEachConcurrently } from '../../base/system/concurrently.ts';
 import type { CallSettings, TrackerClient } from '../../network/trackers/client.ts';
 
 type Query = Params<ControlApi, 'list_tree'>;
-type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
+type Entry = Result<ControlApi, 'list_tree'>['entries'][number] & { hash: Uint8Array | null };
 
 /** Each directory costs a round trip. */
 const READS_AT_ONCE = 8;
@@ -31,9 +31,9 @@ async function walk(
 ): Promise<Map<string, Entry>> {
   const entries = new Map<string, Entry>();
   const directories: string[] = [];
-  const add = ({ path, kind, size, executable, target = '' }: PathRow): void => {
+  const add = ({ path, kind, size, executable, target = '', hash }: PathRow): void => {
     if (descendants && kind === 'directory' && !entries.has(path)) directories.push(path);
-    entries.set(path, { path, kind, size, executable: executable ?? false, target });
+    entries.set(path, { path, kind, size, executable: executable ?? false, target, hash: hash ?? null });
   };
   let revision: number | null = null;
   for (const path of paths) {
@@ -65,9 +65,9 @@ async function readFeed(
     wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
   const entries = new Map<string, Entry>();
   for await (const page of pagesOf((after) => client.read('changes', { group_id, since: 0, after }, wait))) {
-    for (const { path, kind, size, executable, target } of page.changes) {
+    for (const { path, kind, size, executable, target, hash } of page.changes) {
       if (kind === 'removed') entries.delete(path);
-      else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target });
+      else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target, hash });
     }
   }
   return entries;

@@ -1,7 +1,8 @@
 // Writes a part of a group's tree into a directory that does not sync. Other members chose its names and symlinks, so
 // this file decides what may be written, and in which order. Its callers only supply the files' contents.
 
-import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
+import { chmodSync, lstatSync } from 'node:fs';
+import { lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { isInsideSymlink, parentOf } from '../../../codec/group-path.ts';
@@ -9,10 +10,15 @@ import { isRefusedName } from '../../../codec/system/files/names.ts';
 import { portableTarget } from '../../../codec/system/files/symlinks.ts';
 import { fixedRuleOf } from '../rules/ignore.ts';
 
+const LISTED_MAX = 20;
+
 export interface SubtreeEntry {
   /** Relative to the destination directory. */
   readonly path: string;
   readonly kind: 'file' | 'bundle' | 'directory' | 'link';
+  readonly size: number;
+  /** The manifest hash of a file or bundle. */
+  readonly hash: Uint8Array | null;
   readonly executable: boolean;
   readonly target: string;
 }
@@ -56,8 +62,8 @@ export interface SubtreeWriter<T> {
    * earlier run.
    */
   readonly isNew: boolean;
-  /** Puts the files and bundles at their paths, and follows no symlink there. @returns those that it has written. */
-  fetch(files: readonly T[]): Promise<readonly T[]>;
+  /** Puts the files and bundles at their paths, with their modes, and follows no symlink there. */
+  fetch(files: readonly T[]): Promise<void>;
 }
 
 /**
@@ -69,24 +75,21 @@ export async function writeSubtree<T extends SubtreeEntry>(
   entries: readonly T[],
   { root, isNew, fetch }: SubtreeWriter<T>,
 ): Promise<void> {
-  for (const { path, kind } of entries) if (kind === 'directory') await makeDirectory(join(root, path), isNew);
-  for (const { path, kind, executable } of await fetch(
-    entries.filter(({ kind }) => kind === 'file' || kind === 'bundle'),
-  ))
-    if (kind === 'file' && executable) await makeExecutable(join(root, path));
+  for (const { path, kind } of entries) if (kind === 'directory') await makeDirectory(join(root, path), { isNew });
+  await fetch(entries.filter(({ kind }) => kind === 'file' || kind === 'bundle'));
   for (const { path, kind, target } of entries) {
     // The group's names are NFC, and a target is as its author's disk spelled it.
     if (kind === 'link') await makeSymlink(join(root, path), target.normalize());
   }
 }
 
-export async function makeDirectory(path: string, isNew = false): Promise<void> {
+export async function makeDirectory(path: string, { isNew = false, mode = 0o777 } = {}): Promise<void> {
   const found = await lstat(path).catch(() => null);
-  if (!found) await mkdir(path);
+  if (!found) await mkdir(path, { mode });
   else if (isNew || !found.isDirectory()) throw destinationExistsError(path);
 }
 
-export async function hasTarget(link: string, target: string): Promise<boolean> {
+async function hasTarget(link: string, target: string): Promise<boolean> {
   const found = await readlink(link).catch(() => null);
   return found !== null && portableTarget(found).normalize() === target.normalize();
 }
@@ -102,7 +105,17 @@ async function makeSymlink(path: string, target: string): Promise<void> {
 }
 
 /** Adds an execute bit for each read bit. */
-async function makeExecutable(path: string): Promise<void> {
-  const { mode } = await lstat(path);
-  if ((mode & 0o100) === 0) await chmod(path, mode | ((mode & 0o444) >> 2));
+export function makeExecutable(path: string): void {
+  const stats = lstatSync(path);
+  if (stats.isFile() && (stats.mode & 0o100) === 0) chmodSync(path, stats.mode | ((stats.mode & 0o444) >> 2));
+}
+
+export function totalSize(entries: readonly SubtreeEntry[]): number {
+  return entries.reduce((sum, { kind, size }) => (kind === 'file' || kind === 'bundle' ? sum + size : sum), 0);
+}
+
+/** Joins the first items for a message, and counts the others. */
+export function listed(items: readonly string[]): string {
+  const more = items.length > LISTED_MAX ? `, and ${items.length - LISTED_MAX} more` : '';
+  return items.slice(0, LISTED_MAX).join(', ') + more;
 }

@@ -32,6 +32,10 @@ export interface BatchRequest {
   readonly items: readonly WantedContent[];
   /** The root of the requesting folder, and the hashes that it has just failed to find among its own files. */
   readonly searched?: { readonly root: string; readonly absent: ReadonlySet<string> };
+  /** Restricts the sources to this user's daemons. */
+  readonly peer?: string | null;
+  /** Called with the size of each file that came from a peer. */
+  readonly onFetched?: (bytes: number) => void;
   readonly signal: AbortSignal;
   /**
    * Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error.
@@ -53,6 +57,14 @@ export interface StagingRequest extends WantedContent {
    * transfer.
    */
   readonly claimSpace?: (bytes: number) => void;
+  /** Restricts the sources to this user's daemons. */
+  readonly peer?: string | null;
+  /** Even a short download is announced as a partial source, because the caller goes on serving the content. */
+  readonly announcesAtOnce?: boolean;
+  /** Called with the bytes that came from peers since the last call. */
+  readonly onFetched?: (bytes: number) => void;
+  /** Called with the total of verified bytes. */
+  readonly onProgress?: (bytesVerified: number) => void;
   /** Aborting stops the transfer and keeps its verified pieces. */
   readonly signal: AbortSignal;
 }

@@ -35,6 +35,7 @@ import { Download } from './download.ts';
 import { isFinishing, isReplaced } from './newer-version.ts';
 import type { DownloadOutcome } from './outcome.ts';
 import { destinationBusyError, downloadResultOf, storedError } from './results.ts';
+import { answerIfUpToDate } from './up-to-date.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */
@@ -81,6 +82,8 @@ export class DownloadManager implements Managed {
   }
 
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadResult> {
+    const unchanged = request.update && (await answerIfUpToDate(this.#context.ports, request));
+    if (unchanged) return unchanged;
     const download = await this.#startOnce(request);
     this.#followProgress();
     if (request.detach && download.isActive) return downloadResultOf(download, null);

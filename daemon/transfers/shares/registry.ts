@@ -26,7 +26,7 @@ import { isEarlierCopy, newShareRecord, relocationChangeOf, ShareRecords, verifi
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
 /** How long a finished download waits for the trackers before it is reported with a warning instead. */
-const RECORD_MS_MAX = 5_000;
+export const RECORD_MS_MAX = 5_000;
 
 export interface SharesDeps {
   readonly db: Sqlite;
@@ -238,6 +238,40 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     } finally {
       this.folders.onShared(share.groupId, share.path);
     }
+  }
+
+  /** Stores downloaded files as shares, in one transaction. The caller announces them, or else the next start does. */
+  addUnannounced(downloaded: readonly ServableShare[]): StoredSession {
+    const session = this.#requireSession();
+    const records = downloaded.map((share) =>
+      newShareRecord(share, { userId: session.userId, published: true, announced: null }),
+    );
+    this.#deps.db.transaction(() => {
+      for (const [index, record] of records.entries())
+        this.#deps.table.put(record, downloaded[index]!.manifest, Date.now());
+    })();
+    for (const record of records) {
+      this.#records.set(record);
+      this.versions.forget(record.userId, record);
+      this.files.forget(record);
+    }
+    return session;
+  }
+
+  /** As `markAnnounced`, in one transaction. It needs no fsync, since announcing again is harmless. */
+  markAllAnnounced(files: readonly FileRef[], { userId, token }: StoredSession): void {
+    const mark = this.#deps.db.transaction(() => {
+      for (const { groupId, fileName } of files) this.markAnnounced({ userId, groupId, fileName }, token);
+    });
+    withoutFsync(this.#deps.db, mark);
+  }
+
+  /** Notifies the trackers that this daemon is no source of these contents, except those that it has as copies. */
+  async retractPartials(contents: readonly { file: FileRef; manifestHash: Uint8Array }[]): Promise<void> {
+    const ended = this.session ? contents.filter((content) => !this.isSharedAgain(content)) : [];
+    const last = ended.map(({ file, manifestHash }) => this.notifyTrackers('drop_copy', file, manifestHash)).at(-1);
+    // After a timeout the outbox keeps trying.
+    if (last) await this.#deps.outbox.wait(last, { timeoutMs: RECORD_MS_MAX, withdrawable: false }).catch(() => {});
   }
 
   /** Serves the share from a new path, or with new stat data, after its content was verified. */

@@ -27,6 +27,7 @@ const PAYLOADS: Payloads = {
   share_file: { ...F, ...content },
   begin_download: { ...F, manifest_hash },
   record_share: { ...F, manifest_hash },
+  record_shares: { group_id: F.group_id, files: [{ file_name: F.file_name, manifest_hash }] },
   stop_share: F,
   remove_file: F,
   change_publisher: { ...F, user_id: 'bob' },

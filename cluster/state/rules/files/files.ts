@@ -3,7 +3,7 @@
 // only manifests, never content. Version handling is in versions.ts.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
-import { MtError, withCommand } from '../../../../codec/errors.ts';
+import { isMtError, MtError, withCommand } from '../../../../codec/errors.ts';
 import { pathOfFileName } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
 import { RULES_SINCE } from '../../../../codec/versions.ts';
@@ -47,6 +47,7 @@ import {
   versionsWithContent,
   versionToRestore,
 } from '../../tree/versions.ts';
+import { emitFetches } from './holding-job.ts';
 
 /** The attributes of a version whose command carries none. */
 const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
@@ -180,6 +181,26 @@ export const fileRules = {
     const { daemon, file } = contentOf(tx, payload);
     if (!file.sharers.get(daemon)?.complete) haveWhole(tx, file, daemon);
     return {};
+  },
+
+  record_shares(tx, { group_id, files }) {
+    const { daemon, group } = requireCallerInGroup(tx, group_id);
+    const refused: number[] = [];
+    const fetched: File[] = [];
+    for (const [index, content] of files.entries()) {
+      try {
+        const { file } = contentOf(tx, { group_id, ...content });
+        if (file.sharers.get(daemon)?.complete) continue;
+        haveWhole(tx, file, daemon);
+        if (file.retired === 0) fetched.push(file);
+      } catch (error) {
+        // Both refusals come before any change for that file.
+        if (!isMtError(error, 'NO_SUCH_FILE', 'FORBIDDEN')) throw error;
+        refused.push(index);
+      }
+    }
+    emitFetches(tx, group, daemon.user, fetched);
+    return { refused };
   },
 
   stop_share(tx, { group_id, file_name }) {

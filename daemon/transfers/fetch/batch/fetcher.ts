@@ -106,17 +106,21 @@ export class BatchFetcher {
     return missed;
   }
 
-  async #round({ groupId, signal, onContent }: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
+  async #round(request: BatchRequest, items: readonly BatchItem[]): Promise<MissedItem[]> {
+    const { groupId, signal, peer: onlyUser, onContent, onFetched } = request;
     const { trackers, identity } = this.#context.ports;
     const located = await trackers.locateBatch(groupId, items, { signal });
     return await new BatchRound({
       groupId,
       items,
-      located,
+      located: { ...located, sources: located.sources.filter(({ peer }) => !onlyUser || peer.user_id === onlyUser) },
       signal,
       connections: this.#connections,
       ownFingerprint: identity.fingerprint,
-      onContent: ({ index }, bytes, content) => onContent(index, bytes, content),
+      onContent: ({ index }, bytes, content) => {
+        onFetched?.(bytes.length);
+        onContent(index, bytes, content);
+      },
     }).run();
   }
 
@@ -124,13 +128,15 @@ export class BatchFetcher {
    * Fetches one item by a swarm download, from peers without batches.
    * @returns the error, or null if the file was delivered.
    */
-  async #fetchFromOlder({ groupId, signal, onContent }: BatchRequest, item: BatchItem): Promise<MtError | null> {
-    const file = await this.#staged.fetchToMemory({ ...item, groupId, signal }).catch((error: unknown) => {
+  async #fetchFromOlder(request: BatchRequest, item: BatchItem): Promise<MtError | null> {
+    const { groupId, signal, peer = null, onContent, onFetched } = request;
+    const file = await this.#staged.fetchToMemory({ ...item, groupId, signal, peer }).catch((error: unknown) => {
       if (isMtError(error)) return error;
       throw error;
     });
     if (file instanceof MtError) return file;
     const { bytes, ...content } = file;
+    onFetched?.(bytes.length);
     onContent(item.index, bytes, content);
     return null;
   }

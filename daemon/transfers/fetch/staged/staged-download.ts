@@ -145,7 +145,7 @@ export class StagedDownload {
         sizeBytes,
         publisher,
         kind: 'staged',
-        peer: null,
+        peer: this.request.peer ?? null,
         destination,
         partPath: destination + PART_SUFFIX,
         mapPath: this.#files.mapPath(destination),
@@ -210,9 +210,13 @@ export class StagedDownload {
     if (problem) throw problem;
     let fresh: LocatedFile | null = located;
     let sourcelessMs = 0;
-    const announceAfterMs = missingBytes > DELAYED_BYTES_MAX ? 0 : ANNOUNCE_AFTER_MS;
+    const announceAfterMs = this.request.announcesAtOnce || missingBytes > DELAYED_BYTES_MAX ? 0 : ANNOUNCE_AFTER_MS;
+    let reportedBytes = 0;
     for (;;) {
       await open.requireNames();
+      this.request.onFetched?.(open.bytesFetched - reportedBytes);
+      reportedBytes = open.bytesFetched;
+      this.request.onProgress?.(open.swarm.stats.bytesVerified);
       this.#stop.signal.throwIfAborted();
       if (open.isWhole) return open.disconnect();
       if (this.#isPaused && open.isConnected) open.disconnect();
@@ -236,6 +240,7 @@ export class StagedDownload {
       onOpened: async () => {},
       onFound: (bytesVerified) => {
         this.#bytesFound = bytesVerified;
+        this.request.onProgress?.(bytesVerified);
       },
       onTreeDocument: () => this.#wake(),
       onWhole: () => this.#wake(),

@@ -9,6 +9,7 @@ import { type SnapshotPorts, writeSnapshot } from '../../../../daemon/folder/sub
 test("a snapshot with .git or the daemon's own names is refused, and nothing is written", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mt-snapshot-'));
   const ports = { transfers: { discardStaging: async () => {} } } as unknown as SnapshotPorts;
+  const request = { name: 'first', directory, update: false, force: false };
   const blank = {
     kind: 'directory',
     size: 0,
@@ -20,7 +21,7 @@ test("a snapshot with .git or the daemon's own names is refused, and nothing is 
   } as const;
   try {
     for (const path of ['.git', '.GIT', '.mt-kept']) {
-      const error = await writeSnapshot([{ ...blank, path }], directory, ports).catch((thrown) => thrown);
+      const error = await writeSnapshot([{ ...blank, path }], request, ports).catch((thrown) => thrown);
       assert.is(error?.code, 'FORBIDDEN', path);
       assert.equal(readdirSync(directory), []);
     }

@@ -287,4 +287,22 @@ test('listings page by name, whatever comes and goes between two pages', () => {
   assert.is(rows, 9);
 });
 
+test('record_shares records the contents that the group has, names the others, and refuses a stranger', () => {
+  const world = team();
+  ok(world.share('bob', 'g', 'f'));
+  const { manifest_hash } = contentOf('f');
+  const files = [
+    { file_name: 'f', manifest_hash: contentOf('other').manifest_hash },
+    { file_name: 'f', manifest_hash },
+    { file_name: 'unknown', manifest_hash },
+  ];
+  const record = (user: string) => world.run(user, 'record_shares', { group_id: 'g', files });
+  refused(record('eve'), 'NOT_MEMBER');
+  const applied = record('carol');
+  assert.equal(applied.reply, { ok: true, result: { refused: [0, 2] } });
+  assert.equal(told(applied), ['share_started g f carol', 'file_fetched g f carol']);
+  assert.equal(told(ok(record('carol'))), []);
+  assert.equal(namesIn(world), ['f 2']);
+});
+
 test.run();

@@ -1,0 +1,13 @@
+// The progress event of a subdirectory's or a snapshot's download.
+import * as v from 'valibot';
+import { countSchema } from '../ids.ts';
+
+export const treeProgressSchema = v.strictObject({
+  /** Verified bytes of the whole tree, including those that the destination already had. */
+  bytes_done: countSchema,
+  size: countSchema,
+  /** Bytes per second, and why nothing arrives. Daemons before 0.8.0 omit both. */
+  rate: v.optional(v.number()),
+  reason: v.optional(v.nullable(v.string())),
+});
+export type TreeProgressEvent = v.InferOutput<typeof treeProgressSchema>;

@@ -1,0 +1,147 @@
+// Schedules the transfers of a tree: it groups files by content, packs the small ones into batches, and repeats what
+// found no source.
+
+import { open } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { FSYNC_OPEN_FLAGS, syncDirectory, syncWholeDisk } from '../../../codec/system/files/durable.ts';
+import { forEachConcurrently } from '../../base/system/concurrently.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import { isOnLocalFileSystem } from '../../base/system/local-disks.ts';
+import type { FolderTransfers, WantedContent } from '../../network/flow/folder-ports.ts';
+import { hashBytes } from '../../storage/disk/hash-bytes.ts';
+import type { TreeProgress } from './tree-progress.ts';
+import type { SubtreeEntry } from './write-subtree.ts';
+
+const BATCH_FILES_MAX = 500;
+const BATCH_BYTES_MAX = 16 * 1024 * 1024;
+/** A few transfers saturate the network path. */
+const JOBS_AT_ONCE = 4;
+/** How long to wait for a source: the same as for a single download. */
+const SOURCELESS_MS_MAX = 30_000;
+const RETRY_MS = 1_000;
+/** For more paths, one flush of the whole disk is cheaper. */
+const FSYNCS_MAX = 64;
+
+export interface Transfer {
+  readonly groupId: string;
+  readonly transfers: FolderTransfers;
+  readonly progress: TreeProgress;
+  readonly signal: AbortSignal;
+  /** Restricts the sources of batches to this user's daemons. */
+  readonly peer: string | null;
+}
+
+/** A content, and the files that have it. */
+export interface Content<T> extends WantedContent {
+  readonly files: readonly T[];
+}
+
+/** One transfer. After an error, another call continues it. */
+export type Job = () => Promise<void>;
+
+interface BatchReceiver<T> {
+  /** Stores a verified file. `bytes` is valid only during the call. */
+  write(file: T, bytes: Uint8Array, manifest: Uint8Array): void;
+  /** Called for a content that the group no longer has. Without it, that error ends the run. */
+  onGone?(files: readonly T[]): void;
+  /** Called after each attempt, even a failed one. */
+  afterBatch?(): Promise<void>;
+}
+
+export function isSmall({ kind, size }: Pick<SubtreeEntry, 'kind' | 'size'>): boolean {
+  return kind === 'file' && size <= SMALL_FILE_BYTES_MAX;
+}
+
+/** Groups files by content. @param nameOf returns the name under which the trackers locate a file. */
+export function contentsOf<T extends SubtreeEntry>(all: readonly T[], nameOf: (file: T) => string): Content<T>[] {
+  return [...Map.groupBy(all, ({ hash }) => hexOf(hash!))].map(([hash, files]) => {
+    return { hash, files, fileName: nameOf(files[0]!), sizeBytes: files[0]!.size, basis: null };
+  });
+}
+
+/** Returns one job for each batch of small contents. */
+export function batchJobs<T extends SubtreeEntry>(
+  contents: readonly Content<T>[],
+  { groupId, transfers, progress, signal, peer }: Transfer,
+  receiver: BatchReceiver<T>,
+): Job[] {
+  return splitIntoBatches(contents).map((pending) => async () => {
+    const deliver = (content: Content<T>, bytes: Uint8Array, manifest: Uint8Array): void => {
+      for (const file of content.files) receiver.write(file, bytes, manifest);
+      pending.delete(content);
+    };
+    try {
+      const empty = new Uint8Array();
+      for (const content of pending) if (content.sizeBytes === 0) deliver(content, empty, hashBytes(empty).manifest);
+      const items = [...pending];
+      const errors = await transfers.fetchBatch({
+        groupId,
+        items,
+        signal,
+        peer,
+        onFetched: (bytes) => progress.addFetched(bytes),
+        onContent: (index, bytes, { manifest }) => deliver(items[index]!, bytes, manifest),
+      });
+      for (const [index, error] of errors) {
+        if (error.code !== 'NO_SUCH_FILE' || !receiver.onGone) throw error;
+        receiver.onGone(items[index]!.files);
+        pending.delete(items[index]!);
+      }
+    } finally {
+      await receiver.afterBatch?.();
+    }
+  });
+}
+
+function splitIntoBatches<T extends WantedContent>(contents: readonly T[]): Set<T>[] {
+  const batches: Set<T>[] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const content of contents) {
+    bytes += content.sizeBytes;
+    if (bytes > BATCH_BYTES_MAX || batches.at(-1)!.size === BATCH_FILES_MAX) {
+      batches.push(new Set());
+      bytes = content.sizeBytes;
+    }
+    batches.at(-1)!.add(content);
+  }
+  return batches;
+}
+
+/**
+ * Runs the jobs. One without a source is repeated after the others, so that it does not hold them up.
+ * @throws MtError the latest such failure, after SOURCELESS_MS_MAX without progress; any other error at once.
+ */
+export async function runJobs(jobs: readonly Job[], { progress, signal }: Transfer): Promise<void> {
+  const pending = new Set(jobs);
+  while (pending.size > 0) {
+    await forEachConcurrently([...pending], JOBS_AT_ONCE, async (job) => {
+      signal.throwIfAborted();
+      try {
+        await job();
+        pending.delete(job);
+      } catch (error) {
+        if (!isMtError(error, 'NO_SEEDERS', 'TRACKER_UNREACHABLE', 'NO_QUORUM', 'TIMEOUT')) throw error;
+        if (progress.stall(error.message) >= SOURCELESS_MS_MAX)
+          throw new MtError(error.code, error.reason, 'What was fetched is kept. Repeat the command to continue.');
+      }
+    });
+    if (pending.size > 0) await sleep(RETRY_MS, null, { signal }).catch(() => {});
+  }
+}
+
+/** Makes files and directories on the disk of `root` durable, so that a power cut leaves no empty files. */
+export async function flush(root: string, files: readonly string[], directories: readonly string[]): Promise<void> {
+  if (
+    files.length + directories.length > FSYNCS_MAX &&
+    (await isOnLocalFileSystem(root)) &&
+    (await syncWholeDisk(root))
+  )
+    return;
+  await forEachConcurrently(files, JOBS_AT_ONCE, async (path) => {
+    await using file = await open(path, FSYNC_OPEN_FLAGS);
+    await file.sync();
+  });
+  await forEachConcurrently(directories, JOBS_AT_ONCE, syncDirectory);
+}

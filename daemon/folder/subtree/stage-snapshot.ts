@@ -1,0 +1,162 @@
+// Builds a snapshot's missing entries in its staging directory. Those files are the only state that a resume needs.
+//
+//   .mt-tmp-snapshot/tree/<path>       finished entries, which the next run hashes again
+//   .mt-tmp-snapshot/<hash>.mt-part    a large content in transfer (transfers/fetch/staged/)
+//   .mt-tmp-snapshot/scratch           a bundle that is being deleted
+
+import { chmodSync, constants, lstatSync, utimesSync, writeFileSync } from 'node:fs';
+import { cp, readdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { SnapshotEntry } from '../../../codec/tracker/rewind-rpc.ts';
+import { identityOf } from '../../base/system/file-identity.ts';
+import { hexOf } from '../../base/system/hex.ts';
+import type { StagedContent } from '../../network/flow/folder-ports.ts';
+import type { LocalCopies } from '../../storage/local-content/copies.ts';
+import { batchJobs, type Content, contentsOf, flush, isSmall, runJobs, type Transfer } from './fetch-contents.ts';
+import { type Hashing, hashCopy, scanTree, signatureOf, statOrNull } from './scan-tree.ts';
+import type { Offers } from './tree-downloads.ts';
+import { makeDirectory, makeExecutable, writeSubtree } from './write-subtree.ts';
+
+/** The staging directory. A fixed ignore rule matches it, so no snapshot of a folder has it. */
+export const STAGING = '.mt-tmp-snapshot';
+export const STAGED_TREE = `${STAGING}/tree`;
+
+const COPY_OPTIONS = { recursive: true, verbatimSymlinks: true, mode: constants.COPYFILE_FICLONE };
+
+interface Staging extends Transfer, Hashing {
+  readonly root: string;
+  readonly copies: LocalCopies;
+  readonly offers: Offers;
+  /** By path, the hash of the content that the directory has now. */
+  readonly bases: ReadonlyMap<string, string>;
+  /** Called for each content of which the trackers may list this daemon as a partial source. */
+  onAnnounced(fileName: string, manifestHash: Uint8Array): void;
+}
+
+/**
+ * Makes the staged tree equal to `entries`, durably. Every creation is exclusive, so nothing is written over a twin
+ * that differs only in case.
+ * @param entries sorted by path, with all their ancestors.
+ */
+export async function stageSnapshot(entries: readonly SnapshotEntry[], staging: Staging): Promise<void> {
+  const { root, progress, transfers } = staging;
+  const tree = join(root, STAGED_TREE);
+  await makeDirectory(join(root, STAGING), { mode: 0o700 });
+  await makeDirectory(tree);
+  const write = (file: SnapshotEntry, bytes: Uint8Array): void => {
+    writeFileSync(join(tree, file.path), bytes, { flag: 'wx', mode: file.executable ? 0o777 : 0o666 });
+    setTime(join(tree, file.path), file);
+    progress.complete(file);
+  };
+  const fetch = async (files: readonly SnapshotEntry[]): Promise<void> => {
+    const { small = [], large = [] } = Object.groupBy(contentsOf(files, sourceOf), (content) =>
+      isSmall(content.files[0]!) ? 'small' : 'large',
+    );
+    await transfers.discardStaging(join(root, STAGING), new Set(large.map(({ hash }) => join(root, STAGING, hash))));
+    const swarms = large.map((content) => () => stageLarge(content, staging));
+    await runJobs([...batchJobs(small, staging, { write }), ...swarms], staging);
+  };
+  await writeSubtree(await resume(entries, staging), { root: tree, isNew: true, fetch });
+  const pathsOf = (kind: SnapshotEntry['kind']): string[] =>
+    entries.flatMap((entry) => (entry.kind === kind ? join(tree, entry.path) : []));
+  const files = pathsOf('file');
+  const directories = [...pathsOf('directory'), ...pathsOf('bundle')];
+  for (const bundle of pathsOf('bundle')) {
+    for (const member of await readdir(bundle, { recursive: true, withFileTypes: true }))
+      (member.isDirectory() ? directories : files).push(join(member.parentPath, member.name));
+  }
+  await flush(tree, files, directories);
+}
+
+/** Keeps the right entries of an earlier run, and deletes the others. @returns the entries that are still missing. */
+async function resume(entries: readonly SnapshotEntry[], staging: Staging): Promise<SnapshotEntry[]> {
+  const tree = join(staging.root, STAGED_TREE);
+  const missing = new Map(entries.map((entry) => [entry.path, entry]));
+  const expectedAt = (path: string): string[] => {
+    const entry = missing.get(path);
+    // Symlinks are made again after the files, so that nothing is written through one.
+    return entry && entry.kind !== 'link' ? [signatureOf(entry)] : [];
+  };
+  for (const { path, diskPath, signature, content } of await scanTree(tree, expectedAt, staging)) {
+    if (signature === null) {
+      await rm(join(tree, diskPath), { recursive: true });
+      continue;
+    }
+    const entry = missing.get(path)!;
+    missing.delete(path);
+    if (!content) continue;
+    setTime(content.path, entry);
+    staging.progress.complete(entry);
+    if (!isSmall(entry)) offer(entry, { manifest: content.manifest, tree: content.tree ?? null }, staging);
+  }
+  return [...missing.values()];
+}
+
+type Described = Pick<StagedContent, 'manifest' | 'tree'>;
+
+async function stageLarge(content: Content<SnapshotEntry>, staging: Staging): Promise<void> {
+  const { root, groupId, transfers, progress, signal } = staging;
+  const first = content.files[0]!;
+  const destination = join(root, STAGING, content.hash);
+  const described =
+    (await copyLocal(first.hash!, destination, staging)) ??
+    (await transfers.fetchToStaging({
+      ...content,
+      basis: staging.bases.get(first.path) ?? null,
+      groupId,
+      destination,
+      signal,
+      announcesAtOnce: true,
+      onFetched: (bytes) => progress.addFetched(bytes),
+      onProgress: (bytesDone) => progress.advance(first.path, bytesDone),
+    }));
+  // The first file comes last, because it takes the staged content itself.
+  for (const file of content.files.toReversed()) {
+    const path = join(root, STAGED_TREE, file.path);
+    if (statOrNull(path)) throw new MtError('FILE_EXISTS', `This disk confuses "${file.path}" with another name`);
+    await (file === first ? rename(destination, path) : cp(destination, path, COPY_OPTIONS));
+    if (file.kind === 'file') {
+      // A local copy has its source's mode.
+      chmodSync(path, (lstatSync(path).mode & ~0o111) | 0o200);
+      if (file.executable) makeExecutable(path);
+    }
+    setTime(path, file);
+    progress.complete(file);
+  }
+  offer(first, described, staging);
+}
+
+/** Serves a finished content to the other downloaders until this run ends. */
+function offer(entry: SnapshotEntry, { manifest, tree }: Described, staging: Staging): void {
+  const path = join(staging.root, STAGED_TREE, entry.path);
+  const hash = hexOf(entry.hash!);
+  const identity = identityOf(lstatSync(path, { bigint: true }));
+  staging.offers.peer.set(hash, { ...identity, sizeBytes: entry.size, path, hash, manifest, tree });
+  staging.onAnnounced(sourceOf(entry), entry.hash!);
+}
+
+/**
+ * Copies a content from this computer. It needs no manifest, which the trackers may have forgotten.
+ * @returns null if this computer has no such content.
+ */
+async function copyLocal(manifestHash: Uint8Array, destination: string, staging: Staging): Promise<Described | null> {
+  for (const { path } of staging.copies.find({ groupId: staging.groupId, manifestHash }, 'own')) {
+    await rm(destination, { recursive: true, force: true });
+    const copy = await cp(path, destination, COPY_OPTIONS)
+      .then(() => (lstatSync(destination).isSymbolicLink() ? null : hashCopy(destination, staging)))
+      .catch(() => null);
+    if (copy?.hash === hexOf(manifestHash)) return { manifest: copy.manifest, tree: copy.tree ?? null };
+    await rm(destination, { recursive: true, force: true });
+  }
+  return null;
+}
+
+function sourceOf({ source, path }: SnapshotEntry): string {
+  return source ?? fileNameOfPath(path);
+}
+
+function setTime(path: string, { kind, mtime_ms }: SnapshotEntry): void {
+  if (kind === 'file' && mtime_ms !== null) utimesSync(path, new Date(mtime_ms), new Date(mtime_ms));
+}

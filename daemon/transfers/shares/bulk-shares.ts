@@ -1,0 +1,57 @@
+// Registers many downloaded files as shares, with one log entry for hundreds of them. Whatever that entry does not
+// cover takes the way of a single download, through the outbox.
+
+import { nullOn } from '../../../codec/errors.ts';
+import { RECORDED_SHARES_MAX } from '../../../codec/tracker/logged-commands.ts';
+import type { TrackerClient } from '../../network/trackers/client.ts';
+import type { ServableShare } from '../../storage/database/share-table.ts';
+import { RECORD_MS_MAX, type Shares } from './registry.ts';
+
+/** Few enough that the outbox delivers them within the time that each one waits. */
+const SINGLES_AT_ONCE = 8;
+
+interface Deps {
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+}
+
+/** Shares current versions of a group's files. @returns a warning if the trackers have not recorded all of them. */
+export async function shareDownloaded(
+  deps: Deps,
+  groupId: string,
+  downloaded: readonly ServableShare[],
+): Promise<string | null> {
+  const { shares } = deps;
+  // A share at another path moves, or becomes an earlier copy.
+  const { plain = [], singles = [] } = Object.groupBy(downloaded, (share) =>
+    (shares.record(share)?.path ?? share.path) === share.path ? 'plain' : 'singles',
+  );
+  while (plain.length > 0) singles.push(...(await recordTogether(deps, groupId, plain.splice(0, RECORDED_SHARES_MAX))));
+  let warning: string | null = null;
+  while (singles.length > 0) {
+    // After a warning, the trackers are waited for only once more.
+    const some: ServableShare[] = singles.splice(0, warning === null ? SINGLES_AT_ONCE : singles.length);
+    for (const result of await Promise.all(some.map((share) => shares.addDownloaded(share)))) warning ??= result;
+  }
+  return warning;
+}
+
+/** Stores and announces the shares. @returns those that were not recorded: all, with trackers before log rules 8. */
+async function recordTogether(
+  { client, shares }: Deps,
+  groupId: string,
+  batch: readonly ServableShare[],
+): Promise<readonly ServableShare[]> {
+  const session = shares.addUnannounced(batch);
+  const files = batch.map((share) => ({
+    file_name: share.fileName,
+    manifest_hash: Uint8Array.from(share.manifestHash),
+  }));
+  const settings = { session: session.token, timeoutMs: RECORD_MS_MAX };
+  const result = await client.command('record_shares', { group_id: groupId, files }, settings).catch(nullOn());
+  if (!result) return batch;
+  const refused = new Set(result.refused);
+  const recorded = batch.filter((_, index) => !refused.has(index));
+  shares.markAllAnnounced(recorded, session);
+  return batch.filter((_, index) => refused.has(index));
+}
