@@ -46,7 +46,7 @@ export const groups: Subcommand = {
       );
       const text =
         stored === 'on'
-          ? `The server stores ${group_id}.`
+          ? `Storing is turned on for ${group_id}.`
           : `${group_id} is admitted, but the store has no computer now.`;
       return void process.stdout.write(`${json ? JSON.stringify({ group_id, stored }) : text}\n`);
     }

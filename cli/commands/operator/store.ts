@@ -24,7 +24,7 @@ It does not override an owner who has declined.`;
     this.done(
       answer,
       answer.stored === 'on'
-        ? `The server stores ${group_id}.`
+        ? `Storing is turned on for ${group_id}.`
         : `${group_id} is admitted, but the store has no computer now.`,
     );
   }

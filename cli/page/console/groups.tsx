@@ -81,7 +81,7 @@ function describeStoring({ stored, on_server, store_problem }: OperatorGroup): s
 function StoreDialog({ group: { group_id, size } }: { group: OperatorGroup }) {
   const run = async (code: { otp?: string }) => {
     const { stored } = await rpc('operator_store', { group_id, ...code });
-    if (stored === 'on') return `The server stores ${groupName(group_id)}.`;
+    if (stored === 'on') return `Storing is turned on for ${groupName(group_id)}.`;
     return {
       shown: <p class="loss">The server’s store is not running, so this group is not stored yet. See Health.</p>,
     };

@@ -74,11 +74,12 @@ export async function startOffsite(request: StartRequest): Promise<{ settings: O
   }
   if (!isDeepStrictEqual(variables, adopted)) writeRecoveryFile(recoveryFile, variables);
   if (created) await restic.run(['init']);
-  const { keep = KEEP_DAYS, limit = 0, ping = null } = readDocument('offsite-restored') ?? {};
+  const { keep = KEEP_DAYS, limit = 0, ping = null, repository } = readDocument('offsite-restored') ?? {};
   const settings = {
     keep,
     limit,
-    ping,
+    // A rehearsal with another repository must not report success to the original server's monitor.
+    ping: repository === variables.RESTIC_REPOSITORY ? ping : null,
     ...stored,
     ...request.options,
     id: same && !created ? same.id : randomUUID(),
