@@ -15,8 +15,6 @@ import { identityOf } from '../../base/system/file-identity.ts';
 import { hexOf } from '../../base/system/hex.ts';
 import type { FileHasher } from '../../storage/disk/hash.ts';
 import { type HashedManifest, hashBytes, withManifestHash } from '../../storage/disk/hash-bytes.ts';
-import { findAddedEntry } from '../../storage/disk/tree/added.ts';
-import { readTreeIndex } from '../../storage/disk/tree/tree-index.ts';
 import type { HashedFile } from '../../storage/local-content/holder.ts';
 import { openUpload } from '../../transfers/shares/upload-source.ts';
 import type { SubtreeEntry } from './write-subtree.ts';
@@ -102,14 +100,13 @@ export function hashSmallFile(path: string): HashedManifest {
   return hashBytes(readFileSync(file.fd));
 }
 
-/** Hashes a file or a bundle. @returns null if it changes meanwhile, or has entries that a bundle leaves out. */
+/** Hashes a file or a bundle. @returns null if it changes meanwhile, or has entries that no bundle can have. */
 export function hashCopy(path: string, { hasher, signal }: Hashing): Promise<HashedCopy | null> {
   const hash = async (): Promise<HashedCopy | null> => {
     const source = await openUpload(path, signal);
     try {
       const { content, identity, tree, treeSize } = source;
       const read = await hasher.hash({ handle: content, sizeBytes: identity.sizeBytes, signal, onProgress: () => {} });
-      if (tree && (await findAddedEntry(path, readTreeIndex(tree))) !== null) return null;
       await source.requireUnchanged();
       const manifest = encodeManifest(treeSize === undefined ? read : { ...read, treeSize });
       return { path, ...identity, tree, ...withManifestHash(manifest) };
