@@ -1,8 +1,8 @@
 // `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left
 // behind.
 //
-//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, a synced
-//   folder and a link
+//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway,
+//                             a synced folder and a link
 //   npm run demo -- --keep    the same, then leaves it running and says how to play with it (Ctrl-C ends it)
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

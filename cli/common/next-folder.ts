@@ -5,8 +5,8 @@ import { whyWaiting } from '../render/arrivals.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 /**
- * Returns lines that state where the groups' folders are, or how to create them. The daemon is not queried if the first
- * argument is null, as for --json.
+ * Returns lines that state where the groups' folders are, or how to create them.
+ * @param rpc null for --json, which needs no such lines.
  * @param there the flags that a further command needs.
  */
 export async function nextFolderLines(

@@ -1,5 +1,6 @@
-// Runs a program's bundle as the single executable does, and writes what V8 compiled on the way:   warm-up.ts BUNDLE
-// OUTPUT WORDS…
+// Runs a program's bundle as the single executable does, and writes what V8 compiled on the way.
+//
+//   warm-up.ts BUNDLE OUTPUT WORDS…
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';

@@ -97,8 +97,8 @@ export function progressLines(title: string, progress: TransferProgress, columns
 }
 
 /**
- * Formats one line for a log, without the name: `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder
- * online`.
+ * Formats one line for a log, without the name:
+ * `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder online`.
  */
 export function progressText(progress: TransferProgress): string {
   const { percent, amount, rate, left, peers } = partsOf(progress);

@@ -37,7 +37,10 @@ export interface Watermark {
   /** Hard state. */
   readonly hardTerm: number;
   readonly vote: string | null;
-  /** The commit index, which is only informational. Releases 0.1.0 to 0.3.0 wrote 0. */
+  /**
+   * The commit index, from which a restart continues, and up to which `events`, `verify` and `backup` read. It is not
+   * an acknowledgement to other trackers. Releases 0.1.0 to 0.3.0 wrote 0.
+   */
   readonly commit: number;
 }
 

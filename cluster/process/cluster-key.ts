@@ -27,9 +27,9 @@ import { hasData, readLastStart } from './last-start.ts';
 
 /**
  * Loads the cluster key, creating it for a new cluster on loopback.
- * @throws MtError PERMISSION if others may read it, PATH_NOT_FOUND if it is missing and may not be created,
- * UNTRUSTED_CLUSTER if the tracker file pins another key, INVALID_ARGUMENT if it is no key or is inside the data
- * directory.
+ * @throws MtError PERMISSION if others may read it, PATH_NOT_FOUND if it is missing and the tracker has data or the
+ * cluster is not on loopback, UNTRUSTED_CLUSTER if the tracker file pins another key, INVALID_ARGUMENT if it is not a
+ * key or is inside the data directory.
  */
 export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string): ClusterKey {
   requireKeyOutside(path, dataDir);

@@ -102,7 +102,7 @@ export class RaftState {
   waitingReads: WaitingRead[] = [];
   rounds: { readonly round: number; readonly index: Index; readonly reads: readonly WaitingRead[] }[] = [];
 
-  /** Non-leaders only: reads to forward to the leader with the next output. */
+  /** Non-leaders only: the reads to forward with the next output, and those that await the leader's reply. */
   unsentReads: Ref[] = [];
   readonly forwardedReads = new Map<number, { readonly refs: readonly Ref[]; readonly atTick: number }>();
   lastReadId = 0;

@@ -1,7 +1,9 @@
 // The records of a ZIP archive (APPNOTE 6.3.10) whose content is not compressed.
 //
-//   for each entry: local header, blocks, data descriptor │ central directory │ ZIP64 end record and locator, if needed
-//   │ end record
+//   1. for each entry: local header, blocks, data descriptor
+//   2. central directory
+//   3. ZIP64 end record and locator, if needed
+//   4. end record
 //
 // A file's CRC is known only behind its bytes, in the descriptor. Streaming readers such as Java's accept a descriptor
 // only after deflated data, so the bytes are framed as stored deflate blocks (RFC 1951 §3.2.4), whose length is known

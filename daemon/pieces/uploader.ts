@@ -3,8 +3,9 @@
  * whom, upload-window.ts how many at once, and upload-queue.ts what is sent next.
  *
  *     offered ──accept──▶ queued ──▶ running ──sent──▶ sent ──got──▶ (free)
- *        └───────────────blind──────────▲                              any state: decline, cancel, disconnect ──▶
- *        (free)
+ *        └───────────────blind──────────▲
+ *
+ *     any state ──decline, cancel, disconnect──▶ (free)
  */
 import type { TransferContext } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';

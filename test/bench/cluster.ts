@@ -3,9 +3,8 @@
 // figures are the machine's.
 //
 //   npm run bench:cluster -- [--etcd] [--only writes,shares,reads,failover,restart,memory] [--callers 1,64,256]
-//   [--seconds 5]
-//                            [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000] [--release 0.4.0]
-//                            [--profile DIR]
+//                            [--seconds 5] [--rounds 3] [--failovers 50] [--commands 200000] [--files 100000]
+//                            [--release 0.4.0] [--profile DIR]
 //
 // Says how often the term rose while a load ran (a false election), and what a slow run would be slow of: the slowest
 // second, how long the leader's commits took to be durable, how long its event loop stood still. --profile leaves a CPU

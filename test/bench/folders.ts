@@ -1,12 +1,14 @@
-// npm run bench:folders -- [--files 5000] [--rounds 3] [--mib 0] [--idle 60] [--settle 100] [--alone]: a synced folder
-// with mini-torrent and with Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this
-// project's node_modules without files over 4 MiB. Each cell has the seconds until the other side has the change, and
-// the CPU seconds of all processes, the tracker included, until they are idle again. Every round starts new processes,
-// and every figure is the median of the rounds. --mib adds edits of a file of that size. --directory instead renames
-// and deletes one directory that has all files, beside release 0.3.0 (--alone leaves that out). --rewind instead
-// measures one rewind of all files, beside their first sync.
+// A synced folder with mini-torrent and with Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is
+// copies of this project's node_modules without files over 4 MiB. Each cell has the seconds until the other side has
+// the change, and the CPU seconds of all processes, the tracker included, until they are idle again. Every round starts
+// new processes, and every figure is the median of the rounds. --mib adds edits of a file of that size.
+// --directory instead renames and deletes one directory that has all files, beside release 0.3.0 (--alone leaves that
+// out).
+// --rewind instead measures one rewind of all files, beside their first sync.
 // --delay instead measures only the time from a save to the other computer, with Syncthing at its shortest watcher
 // delay.
+//
+//   npm run bench:folders -- [--files 5000] [--rounds 3] [--mib 0] [--idle 60] [--settle 100] [--alone]
 import {
   appendFileSync,
   existsSync,

@@ -1,7 +1,9 @@
-// npm run bench:gateway -- [--only link,crowd,zip,item,form,photos,queue,rclone,upload] [--mib 1024] [--rounds 3]
-// [--seconds 30] [--upload-mib 5120] [--files 40000] [--queue-files 1000] [--photos 200]: a link's download beside
-// nginx, a crowd of visitors, archives and a form of small files, the page's thumbnails and upload queue, rclone over
-// WebDAV, and a large upload, with TLS between real programs on loopback. Needs curl, nginx, chromium and rclone.
+// A link's download beside nginx, a crowd of visitors, archives and a form of small files, the page's thumbnails and
+// upload queue, rclone over WebDAV, and a large upload, with TLS between real programs on loopback. Needs curl, nginx,
+// chromium and rclone.
+//
+//   npm run bench:gateway -- [--only link,crowd,zip,item,form,photos,queue,rclone,upload] [--mib 1024] [--rounds 3]
+//                            [--seconds 30] [--upload-mib 5120] [--files 40000] [--queue-files 1000] [--photos 200]
 import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';

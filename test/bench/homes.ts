@@ -1,8 +1,8 @@
-// npm run bench:homes -- [--only ways|cells|TEXT] [--mib 64]: a file from one person to another over a line of 10 MB/s.
-// `ways`: by each way
-// that there is, the time for finding it included. `cells`: from the README's server in each network (anywhere.ts), or
-// in those whose name contains TEXT. Needs root, `ip`, `nft`, `tc`, nginx, Caddy and tinyproxy; nothing leaves the
-// networks that it makes.
+// A file from one person to another over a line of 10 MB/s. `ways`: by each way that there is, the time for finding it
+// included. `cells`: from the README's server in each network (anywhere.ts), or in those whose name contains TEXT.
+// Needs root, `ip`, `nft`, `tc`, nginx, Caddy and tinyproxy; nothing leaves the networks that it makes.
+//
+//   npm run bench:homes -- [--only ways|cells|TEXT] [--mib 64]
 import { parseArgs } from 'node:util';
 import { sha1Of } from '../harness/files.ts';
 import { atHomes } from '../harness/homes.ts';

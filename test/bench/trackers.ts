@@ -2,7 +2,7 @@
 // or the one that is restarted. Linux only.
 //
 //   npm run bench:trackers -- [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3]
-//   [--seconds N] [--profile DIR]
+//                             [--seconds N] [--profile DIR]
 //
 // `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first
 // sync early, and the table says how many files it has reached.

@@ -1,10 +1,11 @@
-// npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB]
-// [--warm MIB]
-//   [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.3.0] [--loop] [--profile DIR]
 // Transfers through the real programs, in turn with other products and earlier releases in every round, on the same
 // file. All are timed by `timeRun` in transfer-scenarios.ts; the time of a client without a waiting daemon includes its
 // start. Our daemons are as fresh as the others. With --warm, further rows show daemons that have moved another file of
 // so many MiB before.
+//
+//   npm run bench:transfer -- [--only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB]
+//                             [--warm MIB] [--peers libtorrent,libtorrent-ssl,syncthing,aria2,transmission,0.3.0]
+//                             [--loop] [--profile DIR]
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';

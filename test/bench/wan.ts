@@ -1,7 +1,9 @@
-// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours] [--release
-// 0.3.0] One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts:
-// time ÷ the least that the lines allow, and how often the seeder's line carried the file; medians. --release adds a
-// column for that release. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
+// One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts: time ÷
+// the least that the lines allow, and how often the seeder's line carried the file; medians. --release adds a column
+// for that release. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
+//
+//   npm run bench:wan -- [--only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours]
+//                        [--release 0.3.0]
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { WideNetwork } from '../harness/wide-network.ts';

@@ -169,8 +169,8 @@ export async function verifyPassword(
 }
 
 /**
- * Returns a keyed digest to log instead of an unknown user name, which may be a mistyped password. Without the cluster
- * key, no guess can be tested against it.
+ * Returns a keyed digest to log instead of an unknown user name, because people type their password there by mistake.
+ * Without the cluster key, no guess can be tested against the digest.
  */
 function digestOfName({ signing }: ClusterKey, name: string): string {
   const secret = signing.export({ format: 'der', type: 'pkcs8' });

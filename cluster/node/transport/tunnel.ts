@@ -12,8 +12,8 @@ import { listenForTunnel, readVisitor } from '../../../codec/service/tunnel-sock
 import { type ClusterKey, closeServer, isForRelay, type Listener, type OnRelayed, serverOptionsOf } from './tls.ts';
 
 /**
- * The address under which loopback visitors are counted. Behind an unconfigured proxy all visitors come from loopback,
- * and they must not use up the local programs' budgets.
+ * The address under which loopback visitors are counted. Behind a proxy that the gateway is not configured to trust,
+ * all visitors come from loopback, and they must not use up the local programs' budgets.
  */
 const UNKNOWN_VISITOR = '0.0.0.0';
 

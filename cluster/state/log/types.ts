@@ -5,8 +5,8 @@
  *
  *   commands.ts  encodeCommand(command) → bytes           what a log entry's data is; `at` may still be 0
  *                stampCommand(bytes, atMs)                 the leader writes the time in place, without decoding
- *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed; UnknownCommandError: halt
- *                the node.
+ *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed;
+ *                                                          UnknownCommandError: halt the node
  *   gate.ts      checkForLog(bytes), readEntry(bytes, rules)   what may enter the log, and what a committed entry means
  *   open.ts      createState(database), loadState(database) → State
  *   state.ts     state.save()                              writes what is pending; the caller then commits

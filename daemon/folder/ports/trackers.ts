@@ -40,7 +40,7 @@ export interface FolderTrackers {
   revisionAt(atMs: number): Promise<number>;
   /** Queries which of these contents were purged. Call it only for a group that has had a purge. */
   checkPurged(items: readonly PurgeItem[], isByMark?: boolean): Promise<readonly PurgeVerdict[]>;
-  /** Returns the ids of the group's active public links. */
+  /** Returns the ids of the group's public links that are neither expired nor revoked, including suspended links. */
   listLinkIds(): Promise<ReadonlySet<string>>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }

@@ -43,7 +43,7 @@ export interface TopChange {
   /** null: stop using a top folder. */
   readonly path?: string | null | undefined;
   readonly askAboveBytes?: number | null | undefined;
-  /** Do nothing if `path` is the top folder already. */
+  /** Do nothing if `path` is the top folder already, so that a missing top folder is not recreated. */
   readonly isUnlessSet?: boolean | undefined;
   /** The folders of earlier top folders move to `path`. */
   readonly isMove?: boolean | undefined;

@@ -59,7 +59,10 @@ export const DAV_LIMITS = {
   stagedFiles: 1_000,
   /** Files and directories of one COPY, which lists them before it begins. */
   copiedEntries: 10_000,
-  /** The maximum TTL of a lock. Word requests this long, and a client that vanishes blocks its document until then. */
+  /**
+   * The maximum TTL of a lock, unless it is refreshed. Word requests this long, and a client that vanishes blocks its
+   * document until then.
+   */
   lockMs: 3_600_000,
 } as const;
 

@@ -9,7 +9,7 @@ const PING_AFTER_MS = 500;
 const PING_TIMEOUT_MS = 800;
 
 /**
- * Awaits a response, and pings the tracker if it is late. The factor multiplies both timeouts.
+ * Awaits a response, and pings the tracker if it is late. `timeoutFactor` multiplies both timeouts.
  * @param onSilent called if the tracker does not respond to the ping either.
  */
 export async function withLivenessCheck<T>(

@@ -2,8 +2,9 @@
 // ahead into shared memory, and the thread pool hashes. Files wait in a fastq queue.
 //
 //   read chunk ──▶ slot ──▶ thread of this file: whole SHA-1, in order
-//                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are
-//                      done
+//                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it
+//
+// A slot is free when both threads are done.
 import { hash } from 'node:crypto';
 import * as fastq from 'fastq';
 import { type Manifest, ROW_SIZE } from '../../../codec/content/manifest.ts';

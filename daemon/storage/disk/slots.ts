@@ -1,8 +1,8 @@
 // The receive buffers: one SharedArrayBuffer, divided into slots that the main thread and the disk workers share. When
 // no slot is free, sockets pause, which applies backpressure to senders. Untouched pages cost no memory.
 //
-//   slab (1 MiB) ── cut for one size at a time:  1 × 1 MiB, 2 × 512 KiB, … 16 × 64 KiB; whole again when all parts are
-//   free
+// A slab of 1 MiB is cut for one size at a time: 1 × 1 MiB, 2 × 512 KiB, … 16 × 64 KiB. It is whole again when all its
+// parts are free.
 import assert from 'node:assert';
 
 /** Pieces up to this are assembled in memory; larger ones (files beyond 8 GB) are written block by block. */

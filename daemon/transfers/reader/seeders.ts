@@ -108,7 +108,7 @@ export class Seeders {
 
   /**
    * Fetches a slice, and resolves with its sender. `into` is written to until the promise settles.
-   * @throws when no seeder delivers it; MtError CANCELLED once the slice is not wanted.
+   * @throws SliceUnavailable if no seeder delivers it; MtError CANCELLED once the slice is not wanted.
    */
   fetch(request: SliceFetch): Promise<Sender> {
     if (this.#isClosed) return Promise.reject(cancelled());

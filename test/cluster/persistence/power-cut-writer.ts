@@ -1,7 +1,8 @@
 // Writes to a tracker's store at random, as a follower does: entries, cut ends, votes, snapshots made and received.
-// After each promise it
-// says what holds from then on, a line of JSON each. Runs under strace: power-cut.test.ts.    node power-cut-writer.ts
-// DIR SEED
+// After each acknowledgement it prints a line of JSON with what must hold from then on. It runs under strace
+// (power-cut.test.ts).
+//
+//   node power-cut-writer.ts DIR SEED
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';

@@ -1,5 +1,4 @@
-// npm run sim -- --seed N            replays one seed with a readable timeline; a failing one is cut short to what
-// matters
+// npm run sim -- --seed N            replays one seed with a readable timeline, shortened if the seed fails
 // npm run sim -- --seeds N [--start S] [--seconds T] [--stop-at-first]   many, on all cores
 // npm run sim -- --mutants [name]    puts known bugs back, one by one; each must be caught
 import { availableParallelism } from 'node:os';

@@ -1,16 +1,13 @@
 // The folder simulator.
 //
-//   npm run sim:folders -- --seeds 10000 [--start 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
-//   npm run sim:folders -- --each 20 [--start 0]                     that many from each range of seeds, always the
-//   same
-//   npm run sim:folders -- --fresh 10000 [--start N] [--seconds N]   that many from all ranges together, from a random
-//   offset or N
-//   npm run sim:folders -- --seed 42 [--pin NAME]                    one seed with its trace; if it fails, shrunk and
-//   optionally pinned
-//   npm run sim:folders -- --pinned TEXT                             the pinned scenario whose name contains the text,
-//   with its trace
-//   npm run sim:folders -- --mutants [TEXT] [--pin]                  whether known bugs are caught; --pin renews their
-//   pinned actions
+//   npm run sim:folders -- OPTIONS
+//
+//   --seeds 10000 [--start 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
+//   --each 20 [--start 0]                     that many from each range of seeds, always the same
+//   --fresh 10000 [--start N] [--seconds N]   that many from all ranges together, from a random offset or N
+//   --seed 42 [--pin NAME]                    one seed with its trace; if it fails, shrunk and optionally pinned
+//   --pinned TEXT                             the pinned scenario whose name contains the text, with its trace
+//   --mutants [TEXT] [--pin]                  whether known bugs are caught; --pin renews their pinned actions
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { huntMutants } from './mutants.ts';

@@ -2,7 +2,7 @@
  * The swarm simulator from the command line.
  *
  *     node test/sim/swarm/main.ts --cases [--seeds 10]         the table: time ÷ fluid bound, our policy and
- *     rarest-first pull
+ *                                                              rarest-first pull
  *     node test/sim/swarm/main.ts --seed 7 [--case base]       one run, told line by line
  */
 import { parseArgs } from 'node:util';

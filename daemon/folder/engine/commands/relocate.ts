@@ -2,8 +2,8 @@
 // runs until the move is done, so it resumes after a crash. The base moves with the files, and no absence is published
 // afterwards.
 //
-//   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps ──▶ delete what was copied ──▶ remove
-//   the old marker
+//   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps
+//     ──▶ delete what was copied ──▶ remove the old marker
 
 import { rmdirSync } from 'node:fs';
 import { join as joinPath } from 'node:path';

@@ -2,8 +2,8 @@
 //
 //   <destination>.mt-part       the content, sparse until complete
 //   <destination>.mt-unpack     a directory content while it is unpacked
-//   <data directory>/staging/<digest of the directory>-<digest of the name>.map       the verified pieces
-//   (disk/resume.ts)
+//   <data directory>/staging/<digest of the directory>-<digest of the name>.map
+//                               the verified pieces (disk/resume.ts)
 //
 // A lost map costs only a hash of the part file.
 import { hash } from 'node:crypto';
