@@ -69,6 +69,8 @@ export const RULES_SINCE = {
   retiredHolders: 8,
   /** `record_restore`. */
   auditedRestores: 8,
+  /** A folder whose record is gone, as after its user's removal, must read the feed before it changes the tree. */
+  forgottenFolders: 8,
 } as const;
 
 /**

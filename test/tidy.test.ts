@@ -30,7 +30,7 @@ const LAYERS: Record<string, string> = {
   'daemon/transfers/fetch': '. delta swarm staged batch',
   'daemon/transfers/shares': '. integrity',
   'daemon/folder': 'core ports rules disk engine locks service scrub subtree rewind browse selective-sync top-folder',
-  'daemon/folder/engine': 'database base private workspace bundles scan archive apply round commands keeper .',
+  'daemon/folder/engine': 'database base private workspace bundles scan siblings archive apply round commands keeper .',
   'daemon/gateway': 'peers process acme access spool http dav .',
   cli: 'bin render client server input common read doctor help . shell desktop page commands man packaging',
   'cli/commands': '. daemon desktop offsite operator second_factor server',

@@ -161,7 +161,7 @@ export function comparisonNotes(comparison: DirectoryComparison): string[] {
 export function purgeWarnings({ findings, has_purges }: DirectoryComparison): string[] {
   if (!has_purges || findings.every(({ kind }) => kind === 'equal')) return [];
   return [
-    'The group’s owner has deleted some files for good. Syncing also deletes your copies of those for good, even if they are listed as new. To keep one, move it out of this folder first.',
+    'The group’s owner has deleted some files for good. Your copies of those are not published, even if they are listed as new. A copy that this folder has synced before is deleted for good. Any other stays, and waits for your decision.',
   ];
 }
 

@@ -11,6 +11,8 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   uncovered: 'that a .gitignore no longer covers',
   unapplied: 'below a .gitignore that cannot be applied whole',
   purged: 'with purged content',
+  meanwhile: 'created or edited while you were not a member',
+  moved: "moved into another group's folder, which may not publish them",
 };
 
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
@@ -18,6 +20,8 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   const where = escapeForTerminal(answer.path);
   const publishing = released ? [`Publishing the held changes (${formatHeldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
+  if (!released && answer.refetched)
+    return `Fetching ${plural(answer.refetched, 'moved path')} again. To wait for that: mt wait ${group_id}`;
   if (!released && archived.length > 0)
     return [
       `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
@@ -55,14 +59,17 @@ export function confirmWarnings(
     ...(more > 0
       ? [`${plural(more, 'more path waits', 'more paths wait')}. Repeat the command, or add --yes for all.`]
       : []),
-    'To keep one private, answer n and run:',
-    `  mt ignore ${groupId} --local PATH`,
+    ...(waiting.some(({ cause }) => cause !== 'moved')
+      ? ['To keep one private, answer n and run:', `  mt ignore ${groupId} --local PATH`]
+      : []),
   ];
 }
 
 function waitingLines(verb: string, waiting: readonly WaitingEntry[]): string[] {
-  return [...Map.groupBy(waiting, ({ cause }) => cause)].flatMap(([cause, some]) => [
-    `${verb} ${plural(some.length, 'path')} ${CAUSES[cause]}:`,
+  const describe = ({ cause, from }: WaitingEntry): string =>
+    from ? `kept private in the folder of ${escapeForTerminal(from)}` : CAUSES[cause];
+  return [...Map.groupBy(waiting, describe)].flatMap(([why, some]) => [
+    `${verb} ${some[0]!.cause === 'moved' ? 'the deletion of ' : ''}${plural(some.length, 'path')} ${why}:`,
     ...some.map(({ path }) => `  ${escapeForTerminal(path)}`),
   ]);
 }

@@ -54,6 +54,7 @@ export const ERROR_CAUSES = {
   operator_needs_app: advised<'user'>('Have a login code made on the server, log in with it, and set up the app under Account'),
   name_in_use: advised('If it is not yours, choose another name'),
   ask_for_invitation: advised('Ask a member for a new invitation'),
+  no_join_request: advised('Ask a member for an invitation'),
   ask_to_unlock: advised<'user'>(({ user }) => `Ask ${user} to unlock it`),
   future_moment: advised('Choose an earlier one'),
   before_history: advised<'start'>('Choose a later one'),

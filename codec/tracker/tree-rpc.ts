@@ -403,6 +403,8 @@ export const treeReads = {
        * have forgotten its folders and copies.
        */
       joined: countSchema,
+      /** The log index at which the user's membership began. Trackers before release 0.8.0 do not send it. */
+      member_since: v.optional(countSchema),
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
       /**

@@ -13,6 +13,8 @@ const CAUSES: Readonly<Record<WaitingEntry['cause'], string>> = {
   uncovered: 'A .gitignore file used to keep it private, but no longer covers it.',
   unapplied: 'It may be private: a .gitignore file for its folder could not be applied.',
   purged: 'It may be a copy of a file that was deleted from the group for good.',
+  meanwhile: 'It was created or edited while you were not a member of the group.',
+  moved: 'You moved it to another group, which cannot take it from you. Move it back, or delete it for everybody.',
 };
 
 interface Props {
@@ -38,17 +40,28 @@ export function WaitingFiles({ groupId: group_id, waiting, onChanged }: Props) {
           <Icon name="lock" />
           <span class="name">
             <b>{one.path}</b>
-            <span class="quiet">{CAUSES[one.cause]}</span>
+            <span class="quiet">{one.from ? `It was private in ${groupName(one.from)}.` : CAUSES[one.cause]}</span>
           </span>
-          <ConfirmButton
-            action="Publish"
-            of={one.path}
-            question={`Send ${one.path} to everybody in ${groupName(group_id)}?`}
-            onYes={() => publish(one)}
-          />
-          <button type="button" aria-label={`Keep private: ${one.path}`} onClick={() => keep(one)}>
-            Keep private
-          </button>
+          {one.cause === 'moved' ? (
+            <ConfirmButton
+              action="Delete"
+              of={one.path}
+              question={`Delete ${one.path} for everybody in ${groupName(group_id)}?`}
+              onYes={() => publish(one)}
+            />
+          ) : (
+            <>
+              <ConfirmButton
+                action="Publish"
+                of={one.path}
+                question={`Send ${one.path} to everybody in ${groupName(group_id)}?`}
+                onYes={() => publish(one)}
+              />
+              <button type="button" aria-label={`Keep private: ${one.path}`} onClick={() => keep(one)}>
+                Keep private
+              </button>
+            </>
+          )}
         </div>
       ))}
       {shown.length < waiting.length && (

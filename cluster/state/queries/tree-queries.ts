@@ -1,5 +1,7 @@
 // A synced folder's queries (codec/tracker/tree-rpc.ts). Each is read-only and checks the caller's rights.
 
+import { withCause } from '../../../codec/causes/causes.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
 import { leafName, parentOf } from '../../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
 import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -11,14 +13,12 @@ import { hasLost, hasPast, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
-import type { State } from '../model/state.ts';
-import { filesWith } from '../model/state.ts';
+import { filesWith, type State } from '../model/state.ts';
 import { isForked, revisionTimeOf } from '../tree/cursors.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isFolderMissing, isReceivingMode } from '../tree/folders.ts';
 import { FormerDirectories } from '../tree/former-directories.ts';
-import type { FeedRequest } from './feed.ts';
-import { feedPage } from './feed.ts';
+import { type FeedRequest, feedPage } from './feed.ts';
 import { allPiecesServable, type GroupParams, remainingPiecesOf, requireGroupAsMember } from './queries.ts';
 
 /**
@@ -31,7 +31,7 @@ export function changes(
   { group_id, cursor, ...request }: GroupParams & FeedRequest & { readonly cursor?: Cursor | undefined },
   rowsMax?: number,
 ) {
-  const group = requireSyncedGroup(state, actor, group_id);
+  const group = groupOfFeed(state, actor, group_id);
   const { tree } = group;
   const { daemon } = requireSession(state, actor);
   const { role, joined: memberSince } = requireMember(group, daemon);
@@ -44,12 +44,24 @@ export function changes(
     revision: tree?.revision ?? 0,
     horizon: tree?.horizon ?? 0,
     joined,
+    member_since: memberSince,
     settings,
     ...feedPage(state, group, request, rowsMax),
     ...(state.version >= RULES_SINCE.freshProof && { revision_at: revisionTimeOf(state, group) }),
     ...(tree?.purged && { purged: tree.purged }),
     ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };
+}
+
+/** As `requireSyncedGroup`. The refusal tells a folder whether its user's request to join is still open. */
+function groupOfFeed(state: State, actor: Actor, groupId: string): Group {
+  try {
+    return requireSyncedGroup(state, actor, groupId);
+  } catch (error) {
+    if (!isMtError(error, 'NOT_MEMBER')) throw error;
+    if (state.groups.get(groupId)!.requests.has(requireSession(state, actor).daemon.user.id)) throw error;
+    throw new MtError('NOT_MEMBER', withCause(error.message, 'no_join_request'), error.suggestion);
+  }
 }
 
 function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSettings {

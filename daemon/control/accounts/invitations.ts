@@ -29,36 +29,51 @@ const PROBE_MS_MAX = 2_500;
 /** Timeout for reading the gateway's URL. `mt` waits 3 s beyond its --timeout, and must get the code by then. */
 const GATEWAY_URL_MS_MAX = 2_500;
 
-type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'list_invitations';
+type Method = 'join_as_store' | 'invite' | 'open_invitation' | 'join' | 'join_group' | 'list_invitations';
 
 export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
-  const { client, session } = context;
+  const { client, folders } = context;
   return {
     ...invitingHandlers(client, () => findGateway(client)),
     open_invitation: ({ code, ...rest }, { signal }) =>
       client.read('open_invitation', secretOf(context, code), callOptions(rest, signal)),
     join_as_store: ({ code, ...rest }) => joinAsStore(context, code, callOptions(rest)),
-    join: async ({ code, user, ...rest }) => {
-      const invitation = secretOf(context, code);
-      const here = session.userId;
-      if (here !== null && (user === null || user.user_id === here)) {
-        return { user_id: here, ...(await client.command('accept_invitation', invitation, callOptions(rest))) };
-      }
-      if (user === null)
-        throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
-      let groups: Omit<Result<ControlApi, 'join'>, 'user_id'> = { group_id: null };
-      await session.begin(user.user_id, async (address) => {
-        const { group_id, group_ids, ...made } = await client.command(
-          'join',
-          { ...invitation, ...user, address },
-          callOptions(rest),
-        );
-        groups = { group_id, ...(group_ids && { group_ids }) };
-        return made;
-      });
-      return { user_id: user.user_id, ...groups };
-    },
+    join: (params) =>
+      folders.join(
+        () => redeem(context, params),
+        ({ group_id, group_ids }) => group_ids ?? (group_id === null ? [] : [group_id]),
+      ),
+    join_group: ({ group_id, ...rest }) =>
+      folders.join(
+        () => client.command('join_group', { group_id }, callOptions(rest)),
+        () => [group_id],
+      ),
   };
+}
+
+/** Accepts an invitation or a login code, and logs its user in if necessary. @throws MtError */
+async function redeem(
+  context: ControlContext,
+  { code, user, ...rest }: Params<ControlApi, 'join'>,
+): Promise<Result<ControlApi, 'join'>> {
+  const { client, session } = context;
+  const invitation = secretOf(context, code);
+  const here = session.userId;
+  if (here !== null && (user === null || user.user_id === here)) {
+    return { user_id: here, ...(await client.command('accept_invitation', invitation, callOptions(rest))) };
+  }
+  if (user === null) throw new MtError('NOT_LOGGED_IN', 'Nobody is logged in at this daemon, so a user name is needed');
+  let groups: Omit<Result<ControlApi, 'join'>, 'user_id'> = { group_id: null };
+  await session.begin(user.user_id, async (address) => {
+    const { group_id, group_ids, ...made } = await client.command(
+      'join',
+      { ...invitation, ...user, address },
+      callOptions(rest),
+    );
+    groups = { group_id, ...(group_ids && { group_ids }) };
+    return made;
+  });
+  return { user_id: user.user_id, ...groups };
 }
 
 /** Logs in with a code of `mt-trackerd store_code`. @throws MtError INVALID_INVITATION, ALREADY_LOGGED_IN */

@@ -47,6 +47,7 @@ export function guardHandlers({
       const isOfHold = action !== 'confirm' || only_held || !only_waiting;
       if ((action === 'confirm' || action === 'undo') && isOfHold) await settle(folder, signal);
       const answer = isOfHold ? await folder.engine.guard(action) : { released: null, archived: [] };
+      const refetched = action === 'undo' ? await folder.engine.undoMoves() : 0;
       const isOfWaiting = action === 'confirm' && (only_waiting || !only_held);
       const confirmed = isOfWaiting ? await folder.engine.confirmWaiting(only_waiting) : [];
       const uncovered = confirmed.filter(({ cause }) => cause === 'uncovered').length;
@@ -57,6 +58,7 @@ export function guardHandlers({
         ...answer,
         ...(uncovered > 0 && { uncovered }),
         ...(confirmed.length > 0 && { confirmed }),
+        ...(refetched > 0 && { refetched }),
         held: guard.isHolding,
       };
     },

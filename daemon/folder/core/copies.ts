@@ -32,6 +32,8 @@ export function withheldContentOf(row: Row): string | null {
     (state === 'problem' && base.local.kind === 'bundle' && local?.kind === 'directory') ||
     local?.kind === 'unsettled' ||
     problem?.retry === 'tracker' ||
+    problem?.cause === 'needs_confirmation' ||
+    problem?.cause === 'moved_away' ||
     problem?.code === 'OVERLOADED';
   return isPending ? base.local.content : null;
 }

@@ -18,6 +18,7 @@ import type { Inheritance } from '../rules/inheritance.ts';
 import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { LinkCopier } from './archive/link-copies.ts';
+import type { Sibling } from './base/sibling.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
 import { allowEviction, markCorrupt, shareDirectory } from './commands/marks.ts';
@@ -30,12 +31,14 @@ import { Loop } from './round/loop.ts';
 import { Maintenance } from './round/maintenance.ts';
 import { NotificationPacer } from './round/notifications.ts';
 import { TaskQueue } from './round/task-queue.ts';
+import { SiblingView } from './siblings/sibling-view.ts';
 import { type FolderStatus, folderStatusOf } from './status.ts';
 import { FolderView } from './view.ts';
 import type { EnginePorts } from './workspace/engine-ports.ts';
 import { stopSharing } from './workspace/stop-sharing.ts';
 import { Workspace } from './workspace/workspace.ts';
 
+export type { Sibling } from './base/sibling.ts';
 export { checkDatabase } from './database/folder-db.ts';
 export type { OfficeDocument, ScrubCursor } from './database/progress.ts';
 export { createDatabase } from './private/inherit.ts';
@@ -48,6 +51,8 @@ const ROOT_CHANGED_MS = 200;
 
 export class Engine {
   readonly view: FolderView;
+  /** What the daemon's other folders may read of this one. */
+  readonly asSibling: Sibling;
   /** The file manager's commands. */
   readonly edits: Edits;
   /** Called after each round that did not fail. */
@@ -77,6 +82,7 @@ export class Engine {
     this.#move = new MoveRunner(this.#loop, this.#tasks, (error) => this.#onFailure(error));
     this.#keeper = new Keeper(this.#deps, this.#tasks, () => this.isMoving);
     this.view = new FolderView(this.#deps);
+    this.asSibling = new SiblingView(this.#space, this.#deps.scanner);
     this.edits = new Edits(this.#deps, this.#tasks, () => this.isMoving);
     this.wake();
   }
@@ -173,7 +179,20 @@ export class Engine {
 
   /** Starts a round if a retry or periodic work is due. Call it every few seconds. */
   onTick(): void {
-    if (this.#space.failure || this.#space.trackerError || this.#maintenance.isDue()) this.wake();
+    const { failure, trackerError } = this.#space;
+    if (failure || trackerError || this.#maintenance.isDue() || this.#deps.outgoingMoves.isDue) this.wake();
+  }
+
+  /**
+   * Records that the user has joined the group on this computer, or has asked to. The files from the absence are then
+   * published without confirmation.
+   * @param joinedBefore `view.progress.joined` before the request, if the folder was running.
+   */
+  onOwnJoin(joinedBefore = 0): Promise<void> {
+    return this.#tasks.change(() => {
+      this.#space.db.progress.ownJoinAfter = joinedBefore;
+      this.#deps.committer.isFeedCurrent = false;
+    });
   }
 
   /** Requests the import of a single share that is now served from inside the folder. */
@@ -369,6 +388,11 @@ export class Engine {
       for (const { path, cause } of released) if (cause === 'uncovered') this.#deps.scanner.request(path, true);
       return released;
     });
+  }
+
+  /** Fetches the entries again whose deletion waits for confirmation. @returns their number. */
+  undoMoves(): Promise<number> {
+    return this.#tasks.change(() => this.#space.confirmations.undoMoves());
   }
 
   /**

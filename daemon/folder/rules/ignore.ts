@@ -56,6 +56,34 @@ const VOLUMES = [
   ...['$RECYCLE.BIN', '$Recycle.Bin', 'System Volume Information', 'lost+found', '.Trash-*', '.fuse_hidden*', '.nfs0*'],
 ];
 const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...OS_METADATA, ...VOLUMES];
+/**
+ * The deleted files, earlier versions and caches of file servers and other sync products. Releases up to 0.7.0 published
+ * them, so these defaults spare the entries that the group has.
+ */
+const LEFTOVERS = [
+  // Synology
+  ...['\\#recycle', '\\#snapshot', '@eaDir', '.SynologyWorkingDirectory'],
+  // QNAP
+  ...['@Recycle', '@Recently-Snapshot', '.@__thumb', '.qsync'],
+  // Samba, Netatalk, NetApp, Snapper and ZFS
+  ...[
+    '.recycle',
+    '.AppleDouble',
+    '.AppleDB',
+    'Network Trash Folder',
+    '.snapshot/',
+    '~snapshot/',
+    '.snapshots/',
+    '.zfs/',
+  ],
+  // Syncthing
+  ...['.stversions', '.stfolder', '.stfolder.removed-*', '.stignore'],
+  // Dropbox, Google Drive and iCloud Drive
+  ...['.dropbox', '.dropbox.cache', '.dropbox.attr', '.tmp.drivedownload', '.tmp.driveupload', '.Trash/'],
+  // Resilio Sync, MEGA, Nextcloud and ownCloud
+  ...['.sync/', '.SyncArchive', '.debris/', '.sync_*.db', '.nextcloudsync.log', '.owncloudsync.log'],
+];
+const MAY_BE_LEFTOVER = new RegExp(LEFTOVERS.map(expressionOf).join('|'));
 const CACHED_DIRECTORIES_MAX = 1_000;
 
 export interface RuleSources {
@@ -78,9 +106,9 @@ export interface RuleSources {
 export interface RuleMatch {
   /**
    * `group` includes the default for hidden files. `built-in`: a folder's boundary, or a default for temporary and
-   * system files.
+   * system files. `moved`: a rule of the folder that the entry was moved out of.
    */
-  readonly source: 'local' | 'group' | 'gitignore' | 'built-in' | 'symlink';
+  readonly source: 'local' | 'group' | 'gitignore' | 'built-in' | 'symlink' | 'moved';
   readonly rule: string;
 }
 
@@ -96,6 +124,7 @@ export class IgnoreRules {
   readonly #mayMatchDefault: RegExp;
   /** The defaults for temporary and system files, and the `!` rules that are specific enough to override them. */
   readonly #junk: Matcher;
+  readonly #leftovers: Matcher;
   readonly #hidden: Matcher;
   readonly #group: Matcher;
   readonly #local: Matcher;
@@ -113,12 +142,13 @@ export class IgnoreRules {
     const junk = junkOf(sources);
     const hidden = hiddenOf(sources);
     const custom = [...group, ...sources.local];
+    const leftovers = sources.mode === 'receive' ? [] : LEFTOVERS;
     this.#sources = sources;
     const { kept = [] } = sources;
     this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));
     this.rules = [
       ...from('fixed', FIXED),
-      ...from('default', [...junk, ...hidden]),
+      ...from('default', [...junk, ...leftovers, ...hidden]),
       ...from('group', group),
       ...from('local', [...patternsOf(kept), ...sources.local]),
     ];
@@ -126,10 +156,8 @@ export class IgnoreRules {
       (source === 'local' || source === 'group') && isPathRule(rule) ? { source, rule } : [],
     );
     this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
-    this.#junk = new Matcher([
-      ...junk.filter((pattern) => !custom.includes(`!${pattern}`)),
-      ...custom.filter((pattern) => isExceptionTo(junk, pattern)),
-    ]);
+    this.#junk = defaultsMatcher(junk, custom);
+    this.#leftovers = defaultsMatcher(leftovers, custom);
     this.#hidden = new Matcher(hidden);
     this.#group = new Matcher(group);
     this.#local = new Matcher(sources.local);
@@ -163,6 +191,12 @@ export class IgnoreRules {
       if (verdict === null && lookup) return gitignoreRuleOf(lookup, level, isLevelDirectory);
       return verdict || null;
     });
+  }
+
+  /** The default for another product's leftovers that excludes the path or an ancestor, unless the group has the path. */
+  leftoverRuleOf(path: string, isDirectory: boolean): string | null {
+    if (!MAY_BE_LEFTOVER.test(path)) return null;
+    return firstOfLevels(path, isDirectory, (...level) => this.#leftovers.match(...level) || null);
   }
 
   /**
@@ -236,6 +270,18 @@ export class IgnoreRules {
 /** Reports whether programs give this name to a file that they are still writing. */
 export function isTemporaryName(name: string): boolean {
   return new Matcher([...UNFINISHED, ...EDITORS]).match(name, false) !== null;
+}
+
+/** Matches default patterns, apart from what the `!` rules among `custom` are specific enough to override. */
+function defaultsMatcher(defaults: readonly string[], custom: readonly string[]): Matcher {
+  return new Matcher([
+    ...defaults.filter((pattern) => !custom.includes(`!${pattern}`)),
+    ...custom.filter((pattern) => isExceptionTo(defaults, pattern)),
+  ]);
+}
+
+export function isLeftoverRule(rule: string): boolean {
+  return LEFTOVERS.includes(rule);
 }
 
 let junkMatcher: Matcher | undefined;

@@ -37,7 +37,7 @@ const CALL_MS_MAX = 10_000;
 export interface FolderDeps
   extends Pick<
       EnginePorts,
-      'database' | 'singles' | 'firstGroup' | 'sharedDisk' | 'isHeldElsewhere' | 'attributesElsewhere'
+      'database' | 'singles' | 'siblings' | 'firstGroup' | 'sharedDisk' | 'isHeldElsewhere' | 'attributesElsewhere'
     >,
     Pick<MovePorts, 'onMoved'> {
   readonly client: TrackerClient;

@@ -28,17 +28,16 @@ import { RealDisk } from '../disk/real-disk.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { Watcher } from '../disk/watcher.ts';
 import { checkDatabase, createDatabase, readRows } from '../engine/engine.ts';
-import type { Disk } from '../ports/disk.ts';
-import { errnoOf } from '../ports/disk.ts';
+import { type Disk, errnoOf } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import type { Inheritance } from '../rules/inheritance.ts';
-import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
-import { DEFAULT_SETTINGS, movingFromAll } from '../rules/settings.ts';
+import { DEFAULT_SETTINGS, type FolderRecord, type FolderSettings, movingFromAll } from '../rules/settings.ts';
 import { FolderFiles, listStopped } from './files.ts';
 import { Folder } from './folder.ts';
 import { FolderRecords } from './folder-records.ts';
 import { RemovedFolders } from './removed-folders.ts';
 import { ServedContents } from './served-contents.ts';
+import { Siblings } from './siblings.ts';
 
 export interface FoldersDeps {
   readonly db: Sqlite;
@@ -72,6 +71,7 @@ export class Folders implements FolderPort {
   /** Commands and changes of the user run one at a time. */
   readonly #tasks = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #sharedDisk = new SharedDisk();
+  readonly #siblings = new Siblings();
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
   #folders: Folder[] = [];
@@ -179,6 +179,17 @@ export class Folders implements FolderPort {
   /** Makes folders reread their feed, after the session's notifications have restarted or the user has left a group. */
   onGap(groupId: string | null): void {
     for (const folder of groupId === null ? this.#folders : this.of(groupId)) folder.engine.onGap();
+  }
+
+  /** Runs the user's request to join groups, and then tells their folders that the return is the user's own decision. */
+  async join<T>(request: () => Promise<T>, groupsOf: (result: T) => readonly string[]): Promise<T> {
+    const before = new Map(this.#folders.map(({ record, view }) => [record.id, view.progress.joined]));
+    const result = await request();
+    await this.#userChange;
+    const folders = groupsOf(result).flatMap((groupId) => this.of(groupId));
+    // If a folder fails to record that, its files wait for confirmation.
+    await Promise.allSettled(folders.map(({ engine, record }) => engine.onOwnJoin(before.get(record.id))));
+    return result;
   }
 
   /**
@@ -337,6 +348,7 @@ export class Folders implements FolderPort {
       if (nested.join('\0') !== folder.view.settings.nested.join('\0'))
         await folder.engine.configure(this.#settingsOf(folder.record, records), false);
     }
+    this.#siblings.invalidate();
   }
 
   #start(record: FolderRecord, records: readonly FolderRecord[], firstGroup?: GroupSettings): Folder {
@@ -349,6 +361,7 @@ export class Folders implements FolderPort {
       transfers: transfers(),
       database: this.#databasePath(record),
       sharedDisk: this.#sharedDisk,
+      siblings: () => this.#siblings.of(record.id, this.#folders),
       singles: {
         shares,
         stopped: () => this.#records.stoppedIn(record),

@@ -185,6 +185,7 @@ export class Modes {
       } as const;
       const folder = outer ?? (await this.#place(groupId, group, directory, change, wait));
       const { record, view } = folder;
+      if (folder === known && record.mode === 'send') await releaseAbsence(folder);
       const subdirectories = record.isDeep ? await countSubdirectories(record.path, view.rules(group)) : null;
       return { folder, isNew: !outer && (before === null || before.mode === 'receive'), subdirectories };
     });
@@ -456,6 +457,12 @@ export class Modes {
 function remainingSources(record: FolderRecord, to: string): FolderRecord['movingFrom'] {
   const present = { path: record.path, inode: String(record.inode), isWhole: record.mode === 'two-way' };
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
+}
+
+/** Publishes what a watch has from a time without membership. It has no `--confirm`, so repeating `mt watch` does that. */
+async function releaseAbsence({ engine, view }: Folder): Promise<void> {
+  await engine.onOwnJoin();
+  await engine.confirmWaiting(view.waiting().filter(({ cause }) => cause === 'meanwhile'));
 }
 
 function notSynced(groupId: string): MtError {

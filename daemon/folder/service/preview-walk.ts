@@ -77,6 +77,7 @@ export function syncedEntries(
     const path = diskPath.normalize();
     if (isTwin || privatePaths?.has(path) || pathProblem(path) !== null) return false;
     if (rules.ignoredBy(path, isDirectory, (directory) => gitignores.get(directory)) !== null) return false;
+    if (rules.leftoverRuleOf(path, isDirectory) !== null) return false;
     return !isDirectory || !isForeign(join(root, diskPath));
   };
   return diskEntries(root, isWanted, signal, async (directory) => {

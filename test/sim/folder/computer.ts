@@ -64,6 +64,9 @@ export class Computer {
   backup: Node | null = null;
   /** The folder's root while its disk is not mounted. */
   unplugged: Node | null = null;
+  /** The folder of another group in the same daemon. */
+  #sibling: Computer | null = null;
+  #joinRequest: { readonly joinedBefore: number | undefined } | null = null;
   readonly #sim: Sim;
   /** A dead process keeps its own connection, so that it cannot disturb its successor. */
   readonly #databases = [new Database(EMPTY_DATABASE)];
@@ -117,6 +120,14 @@ export class Computer {
   /** When its next timer rings. */
   get nextTimerMs(): number {
     return Math.min(...[...((!this.isFrozen && this.running?.timers) || [])].map(({ atMs }) => atMs));
+  }
+
+  /** Makes this a second folder of that computer. Both start and die together, and entries can move between them. */
+  shareDaemonWith(other: Computer): void {
+    this.#sibling = other;
+    other.#sibling = this;
+    this.record = { ...this.record, id: tokenOf(`${this.name} second`), path: '/second' };
+    this.fs.lastInode = 1_000_000;
   }
 
   start(): void {
@@ -179,10 +190,12 @@ export class Computer {
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
+        siblings: () => (this.#sibling?.engine ? [this.#sibling.engine.asSibling] : []),
         sharedDisk: new SharedDisk(),
       },
     );
     if (this.isStore) running.engine.announce();
+    this.#reportJoin(running.engine);
     const tick = () => {
       clock.at(sim.nowMs + TICK_MS, tick);
       running.engine.onTick();
@@ -190,6 +203,21 @@ export class Computer {
     clock.at(sim.nowMs + TICK_MS, tick);
     this.running = running;
     this.hasLostEvents = false;
+    this.#sibling?.start();
+  }
+
+  /** As `mt join_group`. That needs a running daemon, so one that is off or dies first gets it after its next start. */
+  join(): void {
+    this.#joinRequest = { joinedBefore: this.engine?.view.progress.joined };
+    if (this.engine) this.#reportJoin(this.engine);
+  }
+
+  #reportJoin(engine: Engine): void {
+    const request = this.#joinRequest;
+    const onStored = () => {
+      if (engine === this.engine && request === this.#joinRequest) this.#joinRequest = null;
+    };
+    if (request) engine.onOwnJoin(request.joinedBefore).then(onStored, () => {});
   }
 
   /** As kill -9. */
@@ -201,6 +229,7 @@ export class Computer {
     const sql = this.#databases.at(-1)!;
     if (sql.inTransaction) sql.exec('ROLLBACK');
     this.#databases.push(new Database(sql.serialize()));
+    this.#sibling?.kill();
   }
 
   /** A new data directory beside the old folder. */
@@ -261,7 +290,7 @@ export class Computer {
     if (!running || this.isFrozen) return [];
     const { engine, gates, events, timers, notice } = running;
     const choices = gates.map((_, index) => () => gates.splice(index, 1)[0]!());
-    if (events.length > 0) choices.push(() => events.splice(0).map((path) => engine.onDiskEvent(path, path === '')));
+    if (events.length > 0) choices.push(() => this.#deliverEvents());
     if (notice && this.isOnline) {
       choices.push(() => {
         running.notice = null;
@@ -271,5 +300,11 @@ export class Computer {
     const due = [...timers].filter(({ atMs }) => atMs <= this.#sim.nowMs);
     if (due.length > 0) choices.push(() => due.map((timer) => timers.delete(timer) && timer.run()));
     return choices;
+  }
+
+  /** The folders of one daemon share the kernel's queue of events. */
+  #deliverEvents(): void {
+    for (const running of [this.running, this.#sibling?.running])
+      for (const path of running?.events.splice(0) ?? []) running!.engine.onDiskEvent(path, path === '');
   }
 }

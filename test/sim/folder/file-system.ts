@@ -52,7 +52,7 @@ export class FileSystem {
   readonly hasHardLinks: boolean;
   readonly #nowMs: () => number;
   #undo: (() => void)[] = [];
-  #lastInode = 0;
+  lastInode = 0;
   #freeInodes: number[] = [];
 
   constructor(nowMs: () => number, { ignoresCase, hasHardLinks }: Pick<FileSystem, 'ignoresCase' | 'hasHardLinks'>) {
@@ -66,7 +66,7 @@ export class FileSystem {
 
   newNode(kind: Node['kind'], text: string): Node {
     const now = this.#nowMs();
-    const inode = this.#freeInodes.pop() ?? ++this.#lastInode;
+    const inode = this.#freeInodes.pop() ?? ++this.lastInode;
     const durableText = kind === 'file' ? '' : text;
     return {
       kind,

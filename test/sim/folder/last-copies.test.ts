@@ -108,7 +108,8 @@ play('it also returns if its directory is renamed first', { 'd/f': 'text' }, asy
     computer.engine!.onGap();
     await sim.rest();
   }
-  assert.equal([listing(ann), listing(bob)], ['e/empty/ e/f', 'e/empty/ e/f']);
+  // A rename from a time without membership is not published, so the old name returns too.
+  for (const desk of [ann, bob]) assert.is(listing(desk), 'd/empty/ d/f e/empty/ e/f');
 });
 
 for (const rename of ['mv d/f g', 'mv d/f d/g', 'mv d e']) {

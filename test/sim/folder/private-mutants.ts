@@ -1,7 +1,9 @@
-// Known ways to publish a private file. The stories of private-stories.ts must catch each one.
+// Known ways to publish what no user meant to. The stories of private-stories.ts and firm-stories.ts must catch each one.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
-const BUGS: readonly (readonly [name: string, start: number, file: string, find: string, replace: string])[] = [
+type Bug = readonly [name: string, start: number, file: string, find: string, replace: string];
+
+const BUGS: readonly Bug[] = [
   ['git checkout counts as an edit', 30, 'gitignore-files', 'if (this.#mayBeAccident(path))', 'if (false)'],
   [
     "the admin's --gitignore off lifts every line",
@@ -22,21 +24,47 @@ const BUGS: readonly (readonly [name: string, start: number, file: string, find:
   ['a mark has only its latest rule', 7, 'mark', '[...byRule.values()]', 'covers.slice(-1)'],
 ];
 
-const mutants = BUGS.map(([name, start, file, find, replace]): Mutant => {
-  return { name, start, file: `daemon/folder/engine/private/${file}.ts`, find, replace };
-});
-const isClean = await huntAll(mutants, {
-  copied: [
-    'package.json',
-    'codec',
-    'cluster',
-    'daemon',
-    'test/sim/folder',
-    'test/harness',
-    'test/sim/cluster/prng.ts',
-    'test/cluster/state',
-  ],
-  script: 'test/sim/folder/private-stories.ts',
-  args: ['--seeds', '300', '--stop-at-first'],
-});
-process.exitCode = isClean ? 0 : 1;
+const ENGINE = 'daemon/folder/engine';
+
+// biome-ignore format: one row for each bug
+const FIRM_BUGS: readonly Bug[] = [
+  ['a deletion from an absence is published', 7, `${ENGINE}/round/membership`, 'if (change) trees', 'if (false) trees'],
+  ['a new file from an absence is published', 7, `${ENGINE}/round/membership`, 'mayBeChanged(row) ||', ''],
+  ['a daemon that was off misses an absence', 7, `${ENGINE}/round/membership`, 'isNew ||', ''],
+  ['a restore ends an absence unnoticed', 7, `${ENGINE}/round/loop`, 'noteRefusal(this.space, error);', ''],
+  ['a retirement counts as an absence', 1, 'cluster/state/queries/tree-queries', 'member_since: memberSince,', ''],
+  ['a folder commits before it learns of an absence', 14, 'cluster/state/rules/files/commit', 'throw forgottenFolder()', ''],
+  ['a directory brings no marks from another folder', 2, `${ENGINE}/private/crossings`, 'of entries)', 'of [])'],
+  ["an unseen file escapes its former folder's rules", 30, `${ENGINE}/private/crossings`, 'if (!arrivals) return', 'return'],
+  ['a folder that scans first forgets a moved directory', 30, `${ENGINE}/private/crossings`, 'this.#departed.set', 'void '],
+  ['a waiting file is published by another folder', 2, `${ENGINE}/private/crossings`, '= sibling.ruleOf(stat)', '= null'],
+  ['a move into a closed folder is a deletion', 3, `${ENGINE}/round/batch`, 'this.#deps.outgoingMoves.review(row)', "'publish'"],
+  ["a deletion overtakes the other folder's scan", 3, `${ENGINE}/siblings/outgoing-moves`, 'return behind ?', 'return false ?'],
+  ['what leaves a waiting directory is published', 25, `${ENGINE}/private/private-files`, '(mustRead ?', '(false ?'],
+  ['a first sync destroys a purged original', 5, `${ENGINE}/round/old-copies`, ' || originals.has(path)', ''],
+  ["other products' deleted files are published", 6, `${ENGINE}/private/exclusions`, 'leftover !== null', 'false'],
+  ["a new default stops the group's files", 13, `${ENGINE}/private/exclusions`, ' && !this.#isInGroup(path)', ''],
+];
+
+function hunt(bugs: readonly Bug[], directory: string, stories: string): Promise<boolean> {
+  const mutants = bugs.map(([name, start, file, find, replace]): Mutant => {
+    return { name, start, file: `${directory}${file}.ts`, find, replace };
+  });
+  return huntAll(mutants, {
+    copied: [
+      'package.json',
+      'codec',
+      'cluster',
+      'daemon',
+      'test/sim/folder',
+      'test/harness',
+      'test/sim/cluster/prng.ts',
+      'test/cluster/state',
+    ],
+    script: `test/sim/folder/${stories}.ts`,
+    args: ['--seeds', '300', '--stop-at-first'],
+  });
+}
+
+const results = [await hunt(BUGS, `${ENGINE}/private/`, 'private-stories'), await hunt(FIRM_BUGS, '', 'firm-stories')];
+process.exitCode = results.includes(false) ? 1 : 0;

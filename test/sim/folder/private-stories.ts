@@ -2,8 +2,7 @@
 // admin.
 //
 //   node test/sim/folder/private-stories.ts --seeds 1000 [--start N]   from a random seed, or from N
-import { randomInt } from 'node:crypto';
-import { parseArgs } from 'node:util';
+
 import { isBelow, join, leafName, parentOf } from '../../../codec/group-path.ts';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { Prng } from '../cluster/prng.ts';
@@ -11,6 +10,7 @@ import type { Node } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import { PrivateOracle, type Rule } from './private-oracle.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { runStories } from './story-runner.ts';
 
 const STEPS = 14;
 const NAME = '.env';
@@ -252,23 +252,4 @@ export function storyOf(seed: number): () => Promise<void> {
   return scripted({ 'p/main': 'main', 'p/d/f': 'f' }, (script) => new Story(script, seed).play());
 }
 
-if (import.meta.main) {
-  const text = { type: 'string' } as const;
-  const { values } = parseArgs({ options: { seeds: text, start: text, 'stop-at-first': { type: 'boolean' } } });
-  const start = Number(values.start ?? randomInt(1e9));
-  const count = Number(values.seeds ?? 1_000);
-  let passed = 0;
-  let failed = 0;
-  console.log(`--seeds ${count} --start ${start}`);
-  for (let seed = start; seed < start + count && !(failed > 0 && values['stop-at-first']); seed++) {
-    try {
-      await storyOf(seed)();
-      passed++;
-    } catch (error) {
-      failed++;
-      console.log(`seed ${seed} FAILED: ${(error as Error).message}`);
-    }
-  }
-  console.log(`${passed} passed, ${failed} failed`);
-  process.exitCode = failed > 0 ? 1 : 0;
-}
+if (import.meta.main) await runStories(storyOf);

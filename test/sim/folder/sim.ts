@@ -25,7 +25,6 @@ const QUIET_MS = [100, 2_500, 31_000, 2_500];
 export class Violation extends Error {}
 
 export class Sim {
-  nowMs = START_MS;
   /** Replaced for each action, so that removing one action while shrinking leaves the others' choices alone. */
   prng = new Prng(0);
   readonly scenario: Scenario;
@@ -52,19 +51,41 @@ export class Sim {
   readonly givingBack = new Set<Computer>();
   /** Run before each step of the scheduler. */
   readonly onStep = new Set<() => unknown>();
-  readonly lines: string[] = [];
-  /** Rises with every change of a disk or of the trackers. */
-  activity = 0;
+  readonly lines: string[];
+  /** One simulation has one group. Several groups share their time and their scheduler. */
+  readonly #shared: { nowMs: number; activity: number; readonly groups: Sim[] };
   #violation: string | null = null;
   #tokens = 0;
 
-  constructor(scenario: Scenario) {
+  /** @param beside another group, whose members use the same computers. */
+  constructor(scenario: Scenario, beside?: Sim) {
+    this.#shared = beside ? beside.#shared : { nowMs: START_MS, activity: 0, groups: [] };
+    this.#shared.groups.push(this);
+    this.lines = beside?.lines ?? [];
     this.scenario = scenario;
     const names = ['ann', 'bob', scenario.hasStore ? STORE : 'cat'];
     const modes = ['two-way', 'two-way', scenario.third] as const;
     this.computers = names.map((name, index) => new Computer(this, name, modes[index]!, scenario.disks[index]!));
     this.trackers = new Trackers(this, names);
     for (const computer of this.computers) this.passive.add(computer);
+    for (const [index, other] of beside?.computers.entries() ?? []) this.computers[index]!.shareDaemonWith(other);
+  }
+
+  get nowMs(): number {
+    return this.#shared.nowMs;
+  }
+
+  set nowMs(ms: number) {
+    this.#shared.nowMs = ms;
+  }
+
+  /** Rises with every change of a disk or of the trackers. */
+  get activity(): number {
+    return this.#shared.activity;
+  }
+
+  set activity(count: number) {
+    this.#shared.activity = count;
   }
 
   /** Every change of a file system has a time of its own. */
@@ -144,7 +165,9 @@ export class Sim {
       this.nowMs += QUIET_MS[quiet]!;
       const hasActed =
         isAttended &&
-        this.computers.map((computer) => this.#attend(computer) || this.purges.attend(computer)).includes(true);
+        this.computers
+          .map((computer) => this.#attend(computer) || this.#confirmMeanwhile(computer) || this.purges.attend(computer))
+          .includes(true);
       await this.drain();
       while (this.trackers.late.length > 0) this.#deliverLate();
       quiet = this.activity === before && !hasActed ? quiet + 1 : 0;
@@ -196,6 +219,13 @@ export class Sim {
     });
   }
 
+  /** Publishes the files from a time without membership. firm-stories.ts has their oracle. */
+  #confirmMeanwhile(computer: Computer): boolean {
+    const waiting = computer.engine?.view.waiting().filter(({ cause }) => cause === 'meanwhile') ?? [];
+    for (const { path } of waiting) this.ledger.confirmed.add(computer.fs.find(path)?.text ?? '');
+    return waiting.length > 0 && computer.command((engine) => engine.confirmWaiting(waiting));
+  }
+
   #deliverLate(): void {
     try {
       this.trackers.late.shift()!();
@@ -206,9 +236,10 @@ export class Sim {
 
   async #step(): Promise<boolean> {
     await drain();
-    if (this.#violation) throw new Violation(this.#violation);
+    const { groups } = this.#shared;
+    for (const group of groups) if (group.#violation) throw new Violation(group.#violation);
     for (const listener of this.onStep) listener();
-    const choices = this.computers.flatMap((computer) => computer.choices());
+    const choices = groups.flatMap(({ computers }) => computers).flatMap((computer) => computer.choices());
     if (choices.length > 0) this.prng.pick(choices)();
     // Whatever the choice has started must reach its next await before a user or a fault acts.
     await drain();

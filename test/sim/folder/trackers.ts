@@ -79,7 +79,7 @@ export class Trackers {
     this.world.people(this.#owner, ...members);
     for (const member of members) this.world.run(member, 'resume', { address: { host: '127.0.0.1', port: 1 } });
     ok(this.world.run(this.#owner, 'create_group', { ...G, team: true }));
-    for (const member of members) this.admit(member);
+    for (const member of members) this.admit(member, false);
     if (names.includes(STORE)) this.startStoring();
   }
 
@@ -97,7 +97,9 @@ export class Trackers {
     this.onChanged();
   }
 
-  admit(user_id: string): void {
+  /** @param isOwnJoin the user asks on the computer that has the folder. */
+  admit(user_id: string, isOwnJoin = true): void {
+    if (isOwnJoin) this.#sim.computers.find(({ name }) => name === user_id)?.join();
     ok(this.world.run(user_id, 'join_group', G));
     ok(this.world.run(this.#owner, 'accept_request', { ...G, user_id }));
     this.onChanged();

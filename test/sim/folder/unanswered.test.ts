@@ -64,12 +64,12 @@ for (const command of ['put n/x', 'mv d n']) {
   });
 }
 
-play('a bundle whose removal never arrived is removed after a rejoin', {}, async (script) => {
+play('a bundle whose removal never arrived is fetched again after a rejoin', {}, async (script) => {
   uploadBundle(script.sim, 's');
   await lose(script, 'request');
   await run(script, 'rm s');
   await rejoin(script);
-  assert.equal([listing(script.ann), listing(script.bob)], ['', '']);
+  assert.equal([listing(script.ann), listing(script.bob)], ['s/a s/b s/c/a', 's/a s/b s/c/a']);
 });
 
 play('stop_share of the only copy keeps the file', {}, async (script) => {

@@ -58,6 +58,9 @@ export const commitRules = {
     if (known !== undefined && known.token !== report.previous) {
       return { outcome: 'other_token', token: known.token, revision: known.revision };
     }
+    // The steps may be from a time when the user was no member, which the folder has not noticed yet.
+    const isForgotten = known === undefined && report.previous !== 0 && state.version >= RULES_SINCE.forgottenFolders;
+    if (isForgotten && commit.steps.length > 0) throw forgottenFolder();
     const others = daemon.folders.filter((other) => other.group === group && other !== known);
     const keeps = [report, ...others].some(({ mode }) => isReceivingMode(mode));
     const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.hasUser(daemon.user));
@@ -95,6 +98,13 @@ export const commitRules = {
     return { outcome: 'applied', revision, is_new: known === undefined, kept };
   },
 } satisfies Partial<Rules>;
+
+function forgottenFolder(): MtError {
+  return new MtError(
+    'VERSION_CONFLICT',
+    'The trackers have no record of this folder, so it reads the group again first',
+  );
+}
 
 function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): Folder {
   const dropped = folderToDrop(tx.state, group, daemon.user);

@@ -1,10 +1,12 @@
 // The subset of the workspace that its own components may use.
+
 import type { Policy } from '../../core/steps.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { FolderRecord } from '../../rules/settings.ts';
 import type { FolderDb } from '../database/folder-db.ts';
 import type { Trees } from '../database/trees.ts';
+import type { Sibling } from './sibling.ts';
 
 export interface FolderContext {
   readonly userId: string;
@@ -16,5 +18,6 @@ export interface FolderContext {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly policy: Policy;
+  readonly siblings: readonly Sibling[];
   diskPath(path: string): string;
 }

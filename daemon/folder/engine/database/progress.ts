@@ -10,6 +10,7 @@ import type { KeptRules } from '../../rules/kept-rules.ts';
 export interface Progress
   extends RootState,
     FeedState,
+    MembershipState,
     CommitState,
     DiskState,
     ArchiveState,
@@ -60,6 +61,16 @@ interface FeedState {
   purgeSeenAtMs?: number;
   /** That purge may be later than the trackers' responses about the files that the group has lost. */
   isPurgedSinceLoss?: true;
+}
+
+/** The user's absence from the group, and return to it. Owned by round/membership.ts. */
+interface MembershipState {
+  /** The feed's `member_since`. */
+  memberSince?: number;
+  /** Set until a full scan has followed the return. `joined`: the user asked for the return on this computer. */
+  absence?: 'absent' | 'added' | 'joined';
+  /** The user has asked to join, and the feed has not been read since. The value is `joined` before that request. */
+  ownJoinAfter?: number;
 }
 
 /** What the folder has sent to the trackers. Owned by apply/committer.ts. */

@@ -2,19 +2,23 @@
 // otherwise publish them.
 //
 //   uncovered   it is a private file that has lost its rule. It stays ignored (private-files.ts)
+//   meanwhile   it was created or edited while the user was no member (round/membership.ts)
+//   moved       its deletion waits, because it is now in a folder that may not publish it (siblings/outgoing-moves.ts)
 //   unapplied   it is new, and a .gitignore above it cannot be applied whole
 //   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an
 //   old copy,
 //               and lies where a purged bundle was
 //
-// The last two are problems of their rows, and marks remember them, so that they follow the renames of other members.
+// All but the first are problems of their rows. Marks or waiting-entries.ts remember them, so that they follow renames.
 
 import { withCause } from '../../../../codec/causes/causes.ts';
 import type { WaitingEntry } from '../../../../codec/control/folder-api.ts';
 import type { Reason } from '../../../../codec/errors.ts';
 import type { PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
 import {
   isLostCopy,
+  isMovedAway,
   type Local,
   type Marks,
   mtimeMsOf,
@@ -23,18 +27,23 @@ import {
   type Row,
   type UnappliedGitignore,
 } from '../../core/entries.ts';
+import { confirmationOf } from '../../core/guard.ts';
 import { MESSAGES } from '../../core/messages.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import type { FolderContext } from '../base/folder-context.ts';
 import type { Exclusions } from './exclusions.ts';
+import type { WaitingEntries } from './waiting-entries.ts';
 
 const CODE = 'NEEDS_ATTENTION';
 
 export class Confirmations {
   readonly #space: FolderContext;
   readonly #exclusions: Exclusions;
+  readonly #entries: WaitingEntries;
 
-  constructor(space: FolderContext, exclusions: Exclusions) {
+  constructor(space: FolderContext, exclusions: Exclusions, entries: WaitingEntries) {
+    this.#entries = entries;
     this.#space = space;
     this.#exclusions = exclusions;
   }
@@ -72,11 +81,18 @@ export class Confirmations {
    * and pass their verdict to `onChecked`.
    */
   review(row: Row, { op }: PublishStep): 'publish' | 'wait' | 'ask' {
-    if (op !== 'put' && op !== 'mkdir' && op !== 'link') return 'publish';
+    if (op === 'move-aside' && this.#isMeanwhile(row)) {
+      // The group's file keeps its name, and the waiting directory becomes the conflict copy.
+      this.#space.trees.update(row.path, { marks: { ...row.marks, unmovable: true }, state: 'dirty' });
+      return 'wait';
+    }
+    const isWrite = op === 'put' || op === 'mkdir' || op === 'link';
+    if (!isWrite && !(op === 'remove' && this.#isMeanwhile(row))) return 'publish';
     const marks = { ...row.marks, ...this.markOfNew(row) };
     const reason = this.#reasonOf({ ...row, marks });
     if (!reason) return op === 'put' && this.#needsCheck(row) ? 'ask' : 'publish';
-    const problem: Problem = { code: CODE, ...this.#withAdvice(reason.text) };
+    const problem: Problem = { code: CODE, ...this.#withAdvice(reason.text, reason.cause) };
+    this.#entries.onWaiting(row);
     this.#space.trees.update(row.path, { state: 'problem', problem, marks });
     return 'wait';
   }
@@ -89,6 +105,7 @@ export class Confirmations {
     const { trees } = this.#space;
     for (const path of paths) {
       const row = trees.get(path);
+      this.#entries.release(row);
       if (row.local && (typeof row.marks.unapplied === 'object' || this.markOfNew(row)))
         trees.update(path, { marks: { ...row.marks, unapplied: 'confirmed' }, state: 'dirty' });
     }
@@ -111,17 +128,19 @@ export class Confirmations {
 
   /** Yields the status entries of the waiting private files, whose rows have no problem. */
   *problems(): Generator<{ file: string } & Reason> {
-    for (const { path, rule } of this.#exclusions.privateFiles.waiting()) {
-      const reason = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
-      yield { file: path, ...this.#withAdvice(reason) };
+    for (const { path, cover } of this.#exclusions.privateFiles.waiting()) {
+      const { rule, groupId } = cover;
+      const lost = rule === MESSAGES.unappliedRule ? MESSAGES.onceUnapplied : MESSAGES.uncovered(rule);
+      yield { file: path, ...this.#withAdvice(groupId ? MESSAGES.movedIn(rule, groupId) : lost, 'uncovered') };
     }
   }
 
   waiting(): WaitingEntry[] {
     const uncovered = [...this.#exclusions.privateFiles.waiting()].map(
-      ({ path }): WaitingEntry => ({ path, cause: 'uncovered' }),
+      ({ path, cover }): WaitingEntry => ({ path, cause: 'uncovered', ...(cover.groupId && { from: cover.groupId }) }),
     );
-    const rows = this.#space.trees.withProblem().flatMap((row) => {
+    const rows = this.#space.trees.withProblem().flatMap((row): WaitingEntry | [] => {
+      if (isMovedAway(row)) return { path: row.path, cause: 'moved' };
       const cause = row.problem!.code === CODE && this.#reasonOf(row)?.cause;
       return cause ? { path: row.path, cause } : [];
     });
@@ -137,17 +156,48 @@ export class Confirmations {
     const shown = only && new Map(only.map(({ path, cause }) => [path, cause]));
     const released = this.waiting().filter(({ path, cause }) => !shown || shown.get(path) === cause);
     for (const { path, cause } of released) {
-      if (cause === 'uncovered') {
-        this.#exclusions.privateFiles.release(path);
-        continue;
+      const row = trees.get(path);
+      if (cause === 'uncovered') this.#exclusions.privateFiles.release(path);
+      else if (cause === 'purged') this.#addMarks(row, { purge: { ...row.marks.purge!, waits: false } });
+      else if (cause === 'unapplied') this.#addMarks(row, { unapplied: 'confirmed' });
+      else if (cause === 'moved') {
+        for (const level of this.#missingLevels(row))
+          this.#addMarks(level, { movedTo: undefined, isMoveConfirmed: true, confirmed: confirmationOf(level) });
+      } else {
+        this.#entries.release(row);
+        this.#addMarks(row, { confirmed: confirmationOf(row) });
       }
-      const { marks } = trees.get(path);
-      const change: Marks =
-        cause === 'purged' ? { purge: { ...marks.purge!, waits: false } } : { unapplied: 'confirmed' };
-      trees.update(path, { marks: { ...marks, ...change }, state: 'dirty' });
     }
     trees.wake(['ignored']);
     return released;
+  }
+
+  /** Has the entries whose deletion waits fetched again. @returns their number. */
+  undoMoves(): number {
+    const { trees } = this.#space;
+    const rows = trees.withProblem().filter(isMovedAway);
+    for (const { path, base, marks } of rows.flatMap((row) => this.#missingLevels(row)))
+      trees.update(path, { base: unconfirmedBase(base!), marks: { ...marks, movedTo: undefined }, state: 'dirty' });
+    return rows.length;
+  }
+
+  /** Whether the row's change waits with a cause whose confirmation also satisfies the guard. */
+  holdsBack(row: Row): boolean {
+    return isMovedAway(row) || this.#isMeanwhile(row);
+  }
+
+  /** The row of a missing entry, and those of the directories that have left with it. */
+  #missingLevels(row: Row): Row[] {
+    return [row, ...ancestorsOf(row.path, this.#space.trees)].filter(({ base, local }) => base && !local);
+  }
+
+  #addMarks({ path, marks }: Row, added: Marks): void {
+    this.#space.trees.update(path, { marks: { ...marks, ...added }, state: 'dirty' });
+  }
+
+  /** An unchanged file that has left the group with its user is published again. */
+  #isMeanwhile(row: Row): boolean {
+    return this.#entries.isMeanwhile(row) && !isLostCopy(row);
   }
 
   /** Records that the folder continues in a copy, whose files' times do not show that they predate a purge. */
@@ -157,6 +207,7 @@ export class Confirmations {
   }
 
   #reasonOf(row: Row): { cause: WaitingEntry['cause']; text: string } | null {
+    if (this.#isMeanwhile(row)) return { cause: 'meanwhile', text: MESSAGES.meanwhile };
     const { unapplied, purge } = row.marks;
     const isNew = !row.remote && !isLostCopy(row);
     if (typeof unapplied === 'object' && isNew && this.#mayHaveUnapplied)
@@ -173,9 +224,11 @@ export class Confirmations {
     return marks.preexisting === true || mayPredate(local!, seenAtMs);
   }
 
-  #withAdvice(why: string): Reason {
+  #withAdvice(why: string, cause: WaitingEntry['cause']): Reason {
     const { groupId, mode } = this.#space.record;
-    const advice = mode === 'send' ? MESSAGES.waitsInWatch : MESSAGES.waitsForConfirm(groupId);
+    const inWatch = cause === 'meanwhile' ? MESSAGES.waitsForWatch : MESSAGES.waitsInWatch;
+    const inFolder = cause === 'purged' ? MESSAGES.waitsPurged : MESSAGES.waitsForConfirm;
+    const advice = mode === 'send' ? inWatch : inFolder(groupId);
     return withCause(`${why}. ${advice}`, 'needs_confirmation', { why });
   }
 }

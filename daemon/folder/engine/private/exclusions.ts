@@ -11,6 +11,7 @@ import { describeFlaw, flawOf, GITIGNORE, listGitignore } from '../../rules/giti
 import type { IgnoreRules, Rules } from '../../rules/ignore.ts';
 import { type ExclusionRecord, INHERITED_MARK } from '../../rules/inheritance.ts';
 import type { FolderContext } from '../base/folder-context.ts';
+import { Crossings } from './crossings.ts';
 import { Departures } from './departures.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
 import { type CoverRevision, coverAt, liftedBy, negatedBy, originOf, reviseMark } from './mark.ts';
@@ -20,6 +21,7 @@ export class Exclusions {
   readonly gitignores: GitignoreFiles;
   readonly departures: Departures;
   readonly privateFiles: PrivateFiles;
+  readonly crossings: Crossings;
   readonly #space: FolderContext;
   /** Set before the first scan. */
   #rules: IgnoreRules | undefined;
@@ -31,6 +33,12 @@ export class Exclusions {
     this.gitignores = new GitignoreFiles(space);
     this.departures = new Departures(space);
     this.privateFiles = new PrivateFiles(space, this.gitignores);
+    this.crossings = new Crossings(space, this.gitignores, this.privateFiles);
+  }
+
+  /** The adopted rules. */
+  get rules(): IgnoreRules | undefined {
+    return this.#rules;
   }
 
   /**
@@ -44,7 +52,7 @@ export class Exclusions {
     // `cp -a *` makes a copy without the marker. The .gitignore files protect it only where their lines still match.
     const ofRules: CoverRevision = (cover, path) => {
       const isUnmatched = cover.source === 'gitignore' && (cover.isLost || originOf(cover, path) !== path);
-      return isUnmatched || cover.source === 'local' || cover.source === 'group' ? cover : [];
+      return isUnmatched || ['local', 'group', 'moved'].includes(cover.source) ? cover : [];
     };
     const marks = [...table.byPath()].flatMap(([path, known]) => {
       const mark = lift ? reviseMark(known, path, lift) : known;
@@ -70,6 +78,8 @@ export class Exclusions {
       ignoredBy: (path, isDirectory) => {
         const rule = rules.ignoredBy(path, isDirectory, gitignores.current);
         if (rule !== null) return rule;
+        const leftover = rules.leftoverRuleOf(path, isDirectory);
+        if (leftover !== null && !this.#isInGroup(path)) return leftover;
         const former =
           this.privateFiles.ruleOf(rules, path, isDirectory) ??
           (gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeAll) : null);
@@ -123,6 +133,7 @@ export class Exclusions {
     const { path, local } = row;
     const { privateFiles } = this;
     const { lookBack } = privateFiles;
+    this.crossings.onDirectoryFound(row, found);
     const sources =
       local?.inode === found.inode ? [] : [...lookBack.sourcesOf(row, found), this.departures.of(found)?.path ?? path];
     for (const from of [...sources, ...privateFiles.onDirectoryFound(row, found)]) {
@@ -134,6 +145,7 @@ export class Exclusions {
   /** Updates a directory's rules and private marks before the scanner reads its entries. */
   onReading(directory: string): void {
     this.refresh(directory);
+    this.crossings.onReading(directory);
     this.privateFiles.onReading(directory);
   }
 
@@ -154,6 +166,7 @@ export class Exclusions {
   onReplacing(row: Row, next: Local | null): void {
     const { path, base, local, marks } = row;
     this.departures.note(row, next);
+    this.crossings.onReplacing(row, next);
     if (base || typeof marks.unapplied !== 'object' || !this.#space.hasMarker) return;
     const isDirectory = local?.kind === 'directory';
     const parent = this.#space.trees.get(parentOf(path));
@@ -284,7 +297,8 @@ export class Exclusions {
     const finished = moves.filter(([to]) => trees.get(to).local?.kind !== 'unsettled');
     for (const [to] of finished) lookBack.moves.delete(to);
     for (const directory of changed) gitignores.dropFormer(directory);
-    if (isFull) for (const part of [this.departures, gitignores, lookBack, privateFiles]) part.onFullScan();
+    if (isFull)
+      for (const part of [this.departures, gitignores, lookBack, privateFiles, this.crossings]) part.onFullScan();
     if (!this.usesGitignore) gitignores.clear();
     const isMoving = (path: string): boolean =>
       [...lookBack.moves.all.values()].flat().some(({ from }) => from === path || isBelow(path, from));
@@ -297,7 +311,16 @@ export class Exclusions {
 
   /** Reads the stored records again after a rollback, or after records were inherited. */
   reload(): void {
-    for (const part of [this.gitignores, this.departures.records, this.privateFiles]) part.reload();
+    for (const part of [this.gitignores, this.departures.records, this.privateFiles, this.crossings]) part.reload();
+  }
+
+  /** Whether the group has or has lost the entry, perhaps under the former name of a directory above it. */
+  #isInGroup(path: string): boolean {
+    const { trees } = this.#space;
+    const row = trees.get(path);
+    const former = this.privateFiles.lookBack.formerPaths(path).map(({ from }) => trees.get(from));
+    const renamed = row.local?.inode ? trees.withInode(row.local.inode) : [];
+    return [row, ...former, ...renamed].some(({ base, remote, marks }) => base || remote || marks.lost);
   }
 
   /**

@@ -13,7 +13,7 @@ const CHUNK_MARKS = 500;
  * The most directories remembered for one path. A build may recreate its directory every minute, and a deleted
  * directory is indistinguishable from one that has left the folder.
  */
-const DIRECTORIES_PER_PATH_MAX = 8;
+export const DIRECTORIES_PER_PATH_MAX = 8;
 
 export interface DirectoryId {
   readonly inode: string;
@@ -62,6 +62,13 @@ export class MarkTable {
 
   marksIn(directory: string): [name: string, mark: PrivateMark][] {
     return [...(this.#places.get(directory)?.marks ?? [])];
+  }
+
+  /** The marks in a directory, and where it was last seen. */
+  placeOf(
+    directory: DirectoryId,
+  ): { readonly path: string; readonly marks: ReadonlyMap<string, PrivateMark> } | undefined {
+    return this.#places.get(keyOf(directory));
   }
 
   *byPath(): Generator<[path: string, mark: PrivateMark]> {

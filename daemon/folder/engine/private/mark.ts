@@ -18,6 +18,8 @@ export interface Cover extends RuleMatch {
   readonly isLost?: true;
   /** Only in an `UNREAD` mark: the rule, written from the folder's top. It may match below `parent`. */
   readonly pattern?: string;
+  /** Only for the source `moved`: the group in whose folder the rule applied. */
+  readonly groupId?: string;
 }
 
 export interface PrivateMark {
@@ -135,7 +137,7 @@ export function liftedBy(
   const isNegatedHere = added('local', known.localNegations ?? known.negations);
   return (cover, path, mark) => {
     if (isNegatedHere(cover, path, mark)) return [];
-    if (cover.source === 'gitignore' || cover.source === 'symlink') return cover;
+    if (cover.source === 'gitignore' || cover.source === 'symlink' || cover.source === 'moved') return cover;
     const found =
       cover.pattern === undefined
         ? rules.matchesAt(originOf(cover, path), cover.isDirectory).map((match) => ({ ...cover, ...match }))

@@ -120,18 +120,17 @@ export class PrivateFiles {
     );
     if (covers.length + known.length > 0) this.#set(path, covers.length > 0 ? { covers, isDirectory } : null);
     if (present.length > 0) this.#unruled.delete(path);
-    else if (covers.length > 0 && covers.every(({ source }) => source === 'gitignore')) this.#unruled.add(path);
+    else if (covers.length > 0 && covers.every(mayWait)) this.#unruled.add(path);
     if (isDirectory) this.markUnread(path);
-    if (this.#unruled.has(path) && this.#uncoveredAt(path)) this.#noteWaiting(path);
+    if (this.#unruled.has(path) && this.#uncoveredAt(path)) this.#noteWaiting(path, true);
   }
 
   /** Keeps a scanned entry waiting if it waited under another name: a rename is not a decision to publish it. */
   followRename(path: string, stat: Stat): void {
-    const known = this.#waitingEntries.all.get(stat.inode);
+    const known = this.#waitingEntryOf(stat);
     if (!known || known.path === path) return;
     const isDirectory = stat.kind === 'directory';
-    const isIt = known.mtime === stat.mtime || (known.birth === stat.birth && !['', NO_BIRTH].includes(stat.birth));
-    if (!isIt || this.#space.policy.ignoredBy(path, isDirectory) !== null) return;
+    if (this.#space.policy.ignoredBy(path, isDirectory) !== null) return;
     const covers = this.#uncoveredAt(known.path)?.covers ?? [];
     this.add(
       path,
@@ -140,12 +139,29 @@ export class PrivateFiles {
     );
   }
 
-  #noteWaiting(path: string): void {
-    const stat = this.#stat(path);
+  /** The rule of an entry that has waited under any name, or inside a waiting directory. */
+  waitingRuleOf(stat: Stat): string | null {
+    const known = this.#waitingEntryOf(stat);
+    return (known && this.table.at(known.path)?.covers.at(-1)?.rule) ?? null;
+  }
+
+  #waitingEntryOf({ inode, birth, mtime }: Stat): WaitingEntry | undefined {
+    const known = this.#waitingEntries.all.get(inode);
+    return known?.mtime === mtime || (known?.birth === birth && !['', NO_BIRTH].includes(birth)) ? known : undefined;
+  }
+
+  /**
+   * Records a waiting entry, and all that is inside it, because the user may move that out.
+   * @param isScan a directory is read again even if it is known.
+   */
+  #noteWaiting(path: string, isScan: boolean): void {
+    const stat = this.stat(path);
     if (!stat) return;
-    const entry = { path, birth: stat.birth, mtime: stat.mtime };
-    if (!isIdentical(this.#waitingEntries.all.get(stat.inode) ?? null, entry))
-      this.#waitingEntries.set(stat.inode, entry);
+    const mustRead = stat.kind === 'directory' && (isScan || this.#waitingEntryOf(stat)?.path !== path);
+    for (const { inode, birth, mtime } of [stat, ...(mustRead ? this.statsBelow(path) : [])]) {
+      const entry = { path, birth, mtime };
+      if (!isIdentical(this.#waitingEntries.all.get(inode) ?? null, entry)) this.#waitingEntries.set(inode, entry);
+    }
   }
 
   /**
@@ -186,7 +202,7 @@ export class PrivateFiles {
     const former = this.lookBack.coversInside(this.#rules, directory, countsGitignores);
     this.add(join(directory, UNREAD), false, [...former, ...present]);
     for (const name of new Set(present.flatMap(({ rule }) => directoryNamesIn(rule))))
-      if (this.#stat(join(directory, name))?.kind === 'directory') this.markUnread(join(directory, name));
+      if (this.stat(join(directory, name))?.kind === 'directory') this.markUnread(join(directory, name));
   }
 
   /** Passes a directory's `UNREAD` mark to its entries, before the scanner reads them. */
@@ -194,10 +210,10 @@ export class PrivateFiles {
     this.#directory = null;
     const unread = this.table.at(join(directory, UNREAD));
     if (!unread || !this.#space.isActive || this.#space.policy.ignoredBy(directory, true)) return;
-    const isRead = this.#forEachEntry(directory, (path, isDirectory) => {
+    const isRead = this.forEachEntry(directory, (path, isDirectory) => {
       for (const { pattern = '', ...cover } of unread.covers) {
         const origin = originOf(cover, path);
-        const isLine = cover.source === 'gitignore';
+        const isLine = mayWait(cover);
         if (matches(pattern, origin, isDirectory) && (isLine || this.#rules.matchesAt(origin, isDirectory).length > 0))
           this.add(path, isDirectory, [{ ...cover, isDirectory }]);
         if (isDirectory && (isLine || reachesInto(pattern, origin)))
@@ -214,7 +230,7 @@ export class PrivateFiles {
     const isNew = local?.ctime !== birth && base?.local.ctime !== birth;
     const mayBeRenumbered = isNew && (disk.mayRenumber || db.progress.staleIdentities === 'renumbered');
     const bornWith = (mayBeRenumbered ? this.table.directories() : []).filter(
-      (other) => other.birth === birth && this.#stat(other.path)?.birth !== birth,
+      (other) => other.birth === birth && this.stat(other.path)?.birth !== birth,
     );
     return [{ inode, birth }, ...bornWith].flatMap((identity) => this.table.onFound(path, identity) ?? []);
   }
@@ -223,7 +239,7 @@ export class PrivateFiles {
     this.#directory = null;
     this.lookBack.onMoved(from, to, wasIgnored);
     this.table.onMoved(from, to, (path, { inode, birth }) => {
-      const stat = this.#stat(path);
+      const stat = this.stat(path);
       return stat?.birth !== birth || (stat.inode !== inode && !this.#space.disk.mayRenumber);
     });
   }
@@ -245,14 +261,14 @@ export class PrivateFiles {
    * Yields the entries that wait for `mt sync --confirm`. An absent one counts if the group has its path, because that
    * is not fetched meanwhile.
    */
-  *waiting(): Generator<{ path: string; rule: string }> {
+  *waiting(): Generator<{ path: string; cover: Cover }> {
     const { trees, record } = this.#space;
     for (const path of record.mode === 'receive' ? [] : this.#unruled) {
       const mark = this.#uncoveredAt(path);
       if (!mark) continue;
       const row = trees.get(path);
       if (this.#isOnDisk(row) ? !isInGroup(row) : row.remote && record.mode !== 'send')
-        yield { path, rule: mark.covers.at(-1)!.rule };
+        yield { path, cover: mark.covers.at(-1)! };
     }
   }
 
@@ -261,7 +277,7 @@ export class PrivateFiles {
     this.#directory = null;
     this.#set(path, null);
     this.#unruled.delete(path);
-    if (this.#waitingEntries.all.size > 0) this.#waitingEntries.delete(this.#stat(path)?.inode ?? '');
+    if (this.#waitingEntries.all.size > 0) this.#waitingEntries.delete(this.stat(path)?.inode ?? '');
   }
 
   /** Reports whether a waiting file is to be hashed, because the group may have its content at its path. */
@@ -286,9 +302,9 @@ export class PrivateFiles {
     this.#unruled.add(path);
     const mark = this.#uncoveredAt(path);
     if (!mark) return false;
-    if (local) this.#noteWaiting(path);
+    if (local) this.#noteWaiting(path, false);
     if (local && mark.isDirectory && (remote ?? base?.remote)?.kind === 'directory') {
-      if (!this.#forEachEntry(path, (...entry) => this.inheritFromAbove(...entry))) return false;
+      if (!this.forEachEntry(path, (...entry) => this.inheritFromAbove(...entry))) return false;
     } else if (local ? !isInGroup(row) : !base && this.#space.record.mode !== 'receive') {
       return remote?.kind === 'file' && local?.kind === 'ignored';
     }
@@ -362,6 +378,7 @@ export class PrivateFiles {
    */
   #mayHold(cover: Cover, path: string): boolean {
     const { current, beforeAll } = this.#gitignores;
+    if (cover.source === 'moved') return false;
     return cover.source !== 'gitignore' || this.#holds(cover, path, current) || this.#holds(cover, path, beforeAll);
   }
 
@@ -374,7 +391,7 @@ export class PrivateFiles {
     if (local) return true;
     try {
       const isInBundle = ancestorsOf(path, this.#space.trees).some((above) => above.local?.kind === 'bundle');
-      return isInBundle && this.#stat(path) !== null;
+      return isInBundle && this.stat(path) !== null;
     } catch {
       // The status calls this too, even while the folder is missing.
       return false;
@@ -387,14 +404,19 @@ export class PrivateFiles {
 
   #identityOf(path: string): DirectoryId | null {
     if (this.#directory?.path !== path) {
-      const stat = this.#stat(path);
+      const stat = this.stat(path);
       this.#directory = { path, identity: stat?.kind === 'directory' ? stat : null };
     }
     return this.#directory.identity;
   }
 
-  #stat(path: string): Stat | null {
+  stat(path: string): Stat | null {
     return unlessUnreadable(() => this.#space.disk.stat(this.#space.diskPath(path))) ?? null;
+  }
+
+  /** The entries at and below a path. */
+  statsBelow(path: string): Stat[] {
+    return unlessUnreadable(() => this.#space.disk.statsBelow(this.#space.diskPath(path))) ?? [];
   }
 
   #namesIn(directory: string): Set<string> | undefined {
@@ -403,7 +425,7 @@ export class PrivateFiles {
   }
 
   /** Visits each entry of a directory. @returns false if the directory cannot be read. */
-  #forEachEntry(directory: string, visit: (path: string, isDirectory: boolean) => void): boolean {
+  forEachEntry(directory: string, visit: (path: string, isDirectory: boolean) => void): boolean {
     const { disk } = this.#space;
     const diskPath = this.#space.diskPath(directory);
     const entries = unlessUnreadable(() =>
@@ -417,6 +439,11 @@ export class PrivateFiles {
 /** Reports whether the group has, or has had, the local entry's content at its path. */
 function isInGroup({ base, local, remote }: Row): boolean {
   return local !== null && (isSame(local, remote) || isSame(local, base?.local));
+}
+
+/** Whether the cover can outlast its rule. */
+function mayWait({ source }: Cover): boolean {
+  return source === 'gitignore' || source === 'moved';
 }
 
 function unlessUnreadable<T>(read: () => T): T | undefined {

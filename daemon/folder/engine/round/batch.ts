@@ -18,6 +18,7 @@ import { reconcile, unconfirmedBase } from '../../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
+import { isLeftoverRule } from '../../rules/ignore.ts';
 import { attemptOnDisk } from '../apply/attempt.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { onUnpackingQueued, prepareUnpacking } from '../apply/unpacking.ts';
@@ -242,7 +243,9 @@ class Batch {
     if (!row.remote && step.op !== 'move' && !isUnchangedBundlePart(row) && this.#awaitsRules(row)) return;
     if (this.#awaitsConfirmation(row, step)) return;
     const mayBeRenamed = step.op === 'remove' && !row.local && this.#strays.has(row.base!.local);
-    const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
+    const move = step.op === 'remove' && !row.local ? this.#deps.outgoingMoves.review(row) : 'publish';
+    if (move === 'refused') return;
+    const state = mayBeRenamed ? 'waiting' : (guard.blocks(step) ?? (move === 'pending' ? 'waiting' : null));
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
     if (space.trees.get(row.path).state !== 'publishing') return;
@@ -325,6 +328,7 @@ class Batch {
     // Until that scan, the mark also covers what the user writes there from now on.
     if (marks.wasIn && row.local?.kind === 'directory' && (state === 'synced' || state === 'lingering'))
       this.#deps.scanner.request(row.path, true);
+    if (state === 'synced' || state === 'lingering') this.#deps.space.waitingEntries.release(row);
     if (state === 'waiting') this.#deps.holdings.onWaiting(row);
     if (state === 'lingering') this.#deps.space.exclusions.reviewGitignores(row.path);
   }
@@ -344,6 +348,8 @@ class Batch {
     space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
     // A move may have brought the base to a path that the scanner did not read.
     if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
+    // Such a rule spares the entries that the group has, and another member has published this path.
+    if (row.remote && row.local?.kind === 'ignored' && isLeftoverRule(rule)) scanner.request(row.path, true);
     if (space.exclusions.privateFiles.review(row)) scanner.request(row.path, true);
   }
 

@@ -15,6 +15,7 @@ import { Holdings } from '../archive/holdings.ts';
 import { Bundles } from '../bundles/bundles.ts';
 import { Hasher } from '../scan/hasher.ts';
 import { Scanner } from '../scan/scanner.ts';
+import { OutgoingMoves } from '../siblings/outgoing-moves.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { DirectoryMoves } from './directory-moves.ts';
 import { Guard } from './guard.ts';
@@ -36,6 +37,7 @@ export interface Deps {
   readonly bundles: Bundles;
   readonly destroyer: Destroyer;
   readonly evictor: Evictor;
+  readonly outgoingMoves: OutgoingMoves;
   readonly guard: Guard;
   readonly directoryMoves: DirectoryMoves;
 }
@@ -70,6 +72,7 @@ export function buildParts(space: Workspace): Deps {
   const executor = new Executor(lower);
   const guard = new Guard(space);
   return {
+    outgoingMoves: new OutgoingMoves(space),
     ...lower,
     executor,
     publisher: new Publisher(space, preconditions, committer),

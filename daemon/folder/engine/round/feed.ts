@@ -15,6 +15,7 @@ import { isUnapplied, setRemote } from '../workspace/remote-tree.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { lostMarkOf, markLostCopies } from './lost-copies.ts';
 import { noteIfOnlyArchived } from './lost-in-archive.ts';
+import { noteMembership } from './membership.ts';
 import { inferOutcome } from './unconfirmed-commit.ts';
 
 const PAGES_PER_CHECKPOINT = 20;
@@ -54,6 +55,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     // have gone back.
     if (isForgotten) delete db.progress.isPurgedSinceLoss;
     if (page.purged !== undefined) notePurge(space, page.purged, isOtherLog);
+    noteMembership(space, page);
     if (isForgotten) await distrustGroup(space, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     db.updateProgress({ epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });

@@ -19,8 +19,7 @@ import {
   undoFieldsOf,
 } from '../../core/guard.ts';
 import { isUnsettled, localMove, successorsOf } from '../../core/moves.ts';
-import type { RowState } from '../../core/states.ts';
-import { UNPUBLISHED } from '../../core/states.ts';
+import { type RowState, UNPUBLISHED } from '../../core/states.ts';
 import type { Step } from '../../core/steps.ts';
 import { adoptMove } from '../apply/rebase.ts';
 import { abandonUnpacking, destroyedIn } from '../apply/unpacking.ts';
@@ -245,6 +244,7 @@ export class Guard {
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();
     await this.#forEach(trees.changedHere(), (row) => {
+      if (this.#space.confirmations.holdsBack(row)) return;
       let kind =
         !row.local && strays.has(row.base!.local) ? null : classifyForGuard(row, trees, policy, this.#isPublished);
       if (kind === 'pending' && !row.local) kind = offset(row);

@@ -36,6 +36,10 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
   const past = [...(await trackers.checkPast(questions))];
   await checkOldMembers(space, asked, questions, past);
   if (policy.mode === 'send' && db.progress.purged !== undefined) await keepOnlyPurged(space, questions, past);
+  const originals = await possibleOriginals(
+    space,
+    asked.filter((_, index) => past[index]),
+  );
   const revisions = await revisionsWhenListed(space, asked);
   const successors = await bundleSuccessorsOf(space, asked);
   const mayBeUnpacked = (path: string): boolean => (successors.get(path) ?? 'other') !== 'other';
@@ -51,7 +55,7 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
       trees.update(path, { marks: { ...row.marks, unverified: undefined, reverted }, state: 'dirty' });
       continue;
     }
-    const isChosen = row.marks.wasMissing && isEditedFile(row);
+    const isChosen = (row.marks.wasMissing && isEditedFile(row)) || originals.has(path);
     const isPast = (past[index]! && !isChosen && !isCurrentElsewhere(row, trees)) || isReplacedMember(row);
     if (isPast) space.relyOn(space.diskPath(path), row.local?.kind === 'file');
     // The directory that succeeds a bundle may still have lost some of its files.
@@ -60,6 +64,8 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
     // A change has ended stop_share, and the new base would hide that change.
     const stopped = row.base && !isSame(row.local, row.base.local) ? undefined : row.marks.stopped;
     const marks = { ...row.marks, ...answered, outdated: isPast || undefined, lost, stopped, wasMissing: undefined };
+    // With this mark, the file is checked for a purge before it is published, whatever its times say.
+    if (originals.has(path)) marks.preexisting = true;
     const base = baseAfterQuery(row, isPast, listedRevision);
     const isNew = !base && !row.remote && row.local?.kind === 'file';
     trees.update(path, { base, marks: { ...marks, queried: isNew ? row.local!.content : undefined }, state: 'dirty' });
@@ -71,6 +77,21 @@ export async function checkOldCopies({ space, bundles, guard }: Deps, asked: rea
   }
   if (asked.some(({ local }) => !local)) trees.wake(['moving']);
   guard.invalidate();
+}
+
+/**
+ * The paths of the purged files that this folder has never synced. Such a file may be its owner's original, and the
+ * archive would destroy it. So it stays, and waits for confirmation. The store has nobody's originals.
+ */
+async function possibleOriginals(
+  { db, record, settings, trackers }: Workspace,
+  old: readonly Row[],
+): Promise<Set<string>> {
+  if (db.progress.purged === undefined || record.mode === 'send' || settings.isStore) return new Set();
+  const files = old.filter((row) => !row.base && row.local?.kind === 'file' && row.local.size > 0 && !isLostCopy(row));
+  const items = files.map(({ path, local }) => ({ path, hash: hashBytesOf(local!.content) }));
+  const verdicts = items.length > 0 ? await trackers.checkPurged(items, true) : [];
+  return new Set(files.filter((_, index) => verdicts[index]!.purged).map(({ path }) => path));
 }
 
 function isEditedFile({ base, local, remote }: Row): boolean {

@@ -32,6 +32,7 @@ import { keepMarkIfIgnored, markOfMoved, passMarkDown } from '../workspace/forme
 import { renumberedBase } from '../workspace/replacements.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { EventCoalescer } from './bursts.ts';
+import { ExcludedEntries } from './excluded-entries.ts';
 import type { Hasher } from './hasher.ts';
 import { isFinishedSave } from './lone-edits.ts';
 import { needsListing } from './names.ts';
@@ -46,6 +47,7 @@ const STEP_ENTRIES = 2_000;
 export class Scanner {
   readonly debounce: Debounce;
   readonly bursts = new EventCoalescer();
+  readonly excluded = new ExcludedEntries();
   readonly #space: Workspace;
   readonly #bundles: Bundles;
   readonly #deps: ObserverDeps;
@@ -57,6 +59,9 @@ export class Scanner {
   readonly #scannedAncestors = new Set<string>();
   /** A part of the engine has made one of the requests, and not only the watcher. */
   #isUrgent = false;
+  /** When the oldest request was made, of those that wait and of those that are being served. */
+  #requestedAtMs = Number.POSITIVE_INFINITY;
+  #servingSinceMs = Number.POSITIVE_INFINITY;
   #checkpointAt = 0;
   #visitCount = 0;
 
@@ -64,7 +69,19 @@ export class Scanner {
     this.#bundles = bundles;
     this.#space = space;
     this.debounce = new Debounce(space.clock);
-    this.#deps = { space, debounce: this.debounce, hasher, bundles, rescan: (path) => this.request(path) };
+    this.#deps = {
+      space,
+      debounce: this.debounce,
+      excluded: this.excluded,
+      hasher,
+      bundles,
+      rescan: (path) => this.request(path),
+    };
+  }
+
+  /** When the oldest unfinished request was made, on the monotonic clock. The later steps of a full scan do not count. */
+  get oldestRequestMs(): number {
+    return Math.min(this.#requestedAtMs, this.#servingSinceMs);
   }
 
   get hasRequests(): boolean {
@@ -94,6 +111,7 @@ export class Scanner {
   }
 
   #add(path: string, isDeep: boolean): void {
+    if (this.#requests.size === 0) this.#requestedAtMs = this.#space.clock.monotonicMs();
     this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
   }
 
@@ -122,6 +140,8 @@ export class Scanner {
     this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
+    this.#servingSinceMs = this.#requestedAtMs;
+    this.#requestedAtMs = Number.POSITIVE_INFINITY;
     this.#isUrgent = false;
     this.#checkpointAt = trees.changeCount + CHANGES_PER_CHECKPOINT;
     try {
@@ -137,6 +157,7 @@ export class Scanner {
       }
       if (!this.hasRequests) await this.#scanLoneEdit();
     } finally {
+      this.#servingSinceMs = Number.POSITIVE_INFINITY;
       this.#listings.clear();
       this.#scannedAncestors.clear();
     }
@@ -368,7 +389,8 @@ export class Scanner {
     this.#space.flushes.onChange();
     this.#space.fullScan.onChanged(row.path);
     this.#space.exclusions.onReplacing(row, local);
-    if (!local) keepMarkIfIgnored(this.#space, row);
+    if (local) this.#space.waitingEntries.onFound(row, local);
+    else keepMarkIfIgnored(this.#space, row);
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A removal may wait for this refused name (strays.ts), and no event may have reported where it is now.
     const isStrayGone = row.local?.kind === 'problem' && !local && !this.#space.fullScan.isRunning;
@@ -386,6 +408,7 @@ export class Scanner {
           ...row.marks,
           spelling: spelled,
           corrupt: undefined,
+          movedTo: undefined,
           interrupted: local.kind === 'unsettled' ? row.marks.interrupted : undefined,
           bornTogether: this.#isBornTogether(row.base, local),
           placed: isPlaced || undefined,
@@ -424,9 +447,11 @@ export class Scanner {
    * like a missing one: a program that rebuilds it may be about to delete the renamed original. That covers the entries
    * below it.
    */
-  #isVanishing({ path, base, local: before, marks }: Row, local: Local | null): boolean {
+  #isVanishing(row: Row, local: Local | null): boolean {
+    const { path, base, local: before, marks } = row;
     // An entry that waits for confirmation keeps its mark while an editor saves it, or a rename is being scanned.
-    if (before === null || (base === null && typeof marks.unapplied !== 'object')) return false;
+    const isWaiting = typeof marks.unapplied === 'object' || this.#space.waitingEntries.isMeanwhile(row);
+    if (before === null || (base === null && !isWaiting)) return false;
     const isNewDirectory =
       local?.kind === 'directory' &&
       !isIdentical(before, local) &&

@@ -14,6 +14,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Disk } from '../../ports/disk.ts';
 import type { FolderTrackers } from '../../ports/trackers.ts';
 import type { MoveSource, StoppedFile } from '../../rules/settings.ts';
+import type { Sibling } from '../base/sibling.ts';
 
 /** The daemon's single shares, which a folder takes over if they are stored inside it. */
 export interface SingleShares {
@@ -46,6 +47,8 @@ export interface EnginePorts {
   isHeldElsewhere(hash: string): boolean;
   /** Returns the attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
+  /** The daemon's other folders, apart from those that scan some of the same directories. */
+  siblings?(): readonly Sibling[];
   readonly singles?: SingleShares;
   readonly move?: MovePorts;
   /** Coordinates disk space among a daemon's folders. Only the store's folders use it. */

@@ -9,15 +9,16 @@ import type { Clock } from '../../ports/clock.ts';
 import { type Disk, RootChanged } from '../../ports/disk.ts';
 import type { FolderTrackers } from '../../ports/trackers.ts';
 import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
-import type { Quota } from '../../rules/policy.ts';
-import { rulesOf } from '../../rules/policy.ts';
+import { type Quota, rulesOf } from '../../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
+import type { Sibling } from '../base/sibling.ts';
 import { ArchiveTable } from '../database/archive-table.ts';
 import { Contents } from '../database/contents.ts';
 import { FolderDb } from '../database/folder-db.ts';
 import { Trees } from '../database/trees.ts';
 import { Confirmations } from '../private/confirmations.ts';
 import { Exclusions } from '../private/exclusions.ts';
+import { WaitingEntries } from '../private/waiting-entries.ts';
 import type { EnginePorts } from './engine-ports.ts';
 import { Flushes } from './flushes.ts';
 import { FullScan } from './full-scan.ts';
@@ -45,6 +46,7 @@ export class Workspace {
   readonly flushes: Flushes;
   readonly inUse: InUse;
   readonly exclusions: Exclusions;
+  readonly waitingEntries: WaitingEntries;
   readonly confirmations: Confirmations;
   readonly fullScan = new FullScan();
   readonly archiveDirectory: string;
@@ -95,7 +97,8 @@ export class Workspace {
     this.flushes = new Flushes(this, this.archiveDirectory);
     this.inUse = new InUse(this);
     this.exclusions = new Exclusions(this);
-    this.confirmations = new Confirmations(this, this.exclusions);
+    this.waitingEntries = new WaitingEntries(this.db, this.exclusions.privateFiles.lookBack);
+    this.confirmations = new Confirmations(this, this.exclusions, this.waitingEntries);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 
@@ -110,6 +113,10 @@ export class Workspace {
   set settings(settings: FolderSettings) {
     this.#given = settings;
     this.#settings = settings;
+  }
+
+  get siblings(): readonly Sibling[] {
+    return this.ports.siblings?.() ?? [];
   }
 
   get record(): FolderRecord {
@@ -181,6 +188,7 @@ export class Workspace {
     this.trees.onRollback();
     this.flushes.onRollback();
     this.exclusions.reload();
+    this.waitingEntries.reload();
     this.purgeBacklog.reset();
   }
 

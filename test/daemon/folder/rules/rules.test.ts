@@ -245,8 +245,9 @@ test('the shortcut past the default rules gives the answer of all rules', () => 
     const fitting = patterns.map((pattern) => pattern.replaceAll(/[!\\/]/g, '').replaceAll('*', 'x'));
     const paths = [...fitting, 'plain'].flatMap((name) => [name, `${name}y`, `y${name}`, `a/${name}`, `a/${name}/b`]);
     for (const path of paths.flatMap((path) => [path, `${path}/`])) {
+      const entry = [path.replace(/\/$/, ''), path.endsWith('/')] as const;
       assert.is(
-        rules.ignoredBy(path.replace(/\/$/, ''), path.endsWith('/')) !== null,
+        (rules.ignoredBy(...entry) ?? rules.leftoverRuleOf(...entry)) !== null,
         all.ignores(path),
         `${mode} ${path}`,
       );

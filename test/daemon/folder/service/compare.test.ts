@@ -120,7 +120,7 @@ test('after a purge, it warns that the sync destroys old copies', async () => {
   ann.commit([ann.remove('pin')]);
   assert.is(await notes(), '');
   ok(world.run('ann', 'purge', { ...G, path: 'pin', from: null }));
-  safety.match(await notes(), 'deletes your copies of those for good');
+  safety.match(await notes(), 'Your copies of those are not published');
 });
 
 test('a renamed or moved directory is one example, and a single copy is not', async () => {

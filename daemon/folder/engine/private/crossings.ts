@@ -1,0 +1,158 @@
+// Carries private marks between the folders of one daemon. The folder that finds a moved directory asks the others what
+// they kept private in it, and marks that before it reads the directory. The folder that loses one remembers where it
+// was, so the result is the same whichever scans first.
+import { join, leafName } from '../../../../codec/group-path.ts';
+import { directoriesAbove } from '../../core/ancestors.ts';
+import { isSameFile, type Local, type Row } from '../../core/entries.ts';
+import type { Stat } from '../../ports/disk.ts';
+import type { FolderContext } from '../base/folder-context.ts';
+import type { Origin, PrivateEntry, Sibling } from '../base/sibling.ts';
+import { PathRecords } from '../database/path-records.ts';
+import type { GitignoreFiles } from './gitignore-files.ts';
+import { identityKey } from './identity.ts';
+import { coverAt, UNREAD } from './mark.ts';
+import { DIRECTORIES_PER_PATH_MAX } from './mark-table.ts';
+import type { PrivateFiles } from './private-files.ts';
+
+type Arrival = Origin & { readonly folderId: string };
+
+export class Crossings {
+  /** When a scan last found an entry gone, on the monotonic clock. */
+  lastDepartureMs = 0;
+  readonly #space: FolderContext;
+  readonly #gitignores: GitignoreFiles;
+  readonly #privateFiles: PrivateFiles;
+  /** The directories that have left their paths, until the other folders have scanned. All keys are identities. */
+  readonly #departed: PathRecords<Origin>;
+  /** The directories that have come from other folders, until they are read. */
+  readonly #arrived: PathRecords<readonly Arrival[]>;
+  /** The marked directories, whose rows have no inode. */
+  readonly #marked: PathRecords<Pick<Stat, 'birth'> & { readonly path: string }>;
+  /** The entries that were marked at their arrival. The other folder's record must not outlast a confirmation here. */
+  readonly #adopted: PathRecords<true>;
+
+  constructor(space: FolderContext, gitignores: GitignoreFiles, privateFiles: PrivateFiles) {
+    this.#space = space;
+    this.#gitignores = gitignores;
+    this.#privateFiles = privateFiles;
+    this.#departed = new PathRecords(space.db, 'departed-directory');
+    this.#arrived = new PathRecords(space.db, 'arrived-directory');
+    this.#marked = new PathRecords(space.db, 'marked-directory');
+    this.#adopted = new PathRecords(space.db, 'adopted');
+  }
+
+  reload(): void {
+    for (const records of [this.#departed, this.#arrived, this.#marked, this.#adopted]) records.reload();
+  }
+
+  /** Records a departure. Call it before the row's local entry is replaced by `next`. */
+  onReplacing({ path, local }: Row, next: Local | null): void {
+    if (!local || (next && local.inode === next.inode)) return;
+    if (!next) this.lastDepartureMs = this.#space.clock.monotonicMs();
+    if ((local.kind === 'directory' || local.kind === 'bundle') && this.#space.siblings.length > 0)
+      this.#departed.set(identityKey(local), this.originAt(path));
+  }
+
+  /** Records the identity of an ignored directory that has a mark. */
+  onIgnoredDirectory(path: string, stat: Stat): void {
+    const key = identityKey(stat);
+    if (this.#marked.all.get(key)?.path !== path && this.#privateFiles.table.at(path))
+      this.#marked.set(key, { path, birth: stat.birth });
+  }
+
+  /** Marks an entry that another folder has kept private by itself. Call it before the entry is judged. */
+  onEntryFound({ path, local }: Row, stat: Stat): void {
+    if (local?.inode === stat.inode) return;
+    for (const sibling of this.#space.siblings) {
+      const rule = sibling.ruleOf(stat);
+      if (!rule || this.#adopted.all.has(identityKey(stat))) continue;
+      const isDirectory = stat.kind === 'directory';
+      if (!this.#mark(sibling, path, { rule, isDirectory })) continue;
+      for (const one of [stat, ...(isDirectory ? this.#privateFiles.statsBelow(path) : [])])
+        if (sibling.ruleOf(one)) this.#adopted.set(identityKey(one), true);
+    }
+  }
+
+  /** Takes over the marks in a directory that is not ignored, if it comes from another folder. */
+  onDirectoryFound({ path, local }: Row, found: Local): void {
+    const key = identityKey(found);
+    if (local && identityKey(local) === key) return;
+    this.#marked.delete(key);
+    for (const sibling of this.#space.siblings) {
+      const known = sibling.originOf(found);
+      if (!known) continue;
+      const { entries, ...origin } = known;
+      for (const entry of entries) this.#mark(sibling, join(path, entry.name), entry);
+      this.#addArrival(key, { ...origin, folderId: sibling.folderId });
+    }
+  }
+
+  /** Marks the entries of an arrived directory that its former folder had not seen yet, by that folder's rules. */
+  onReading(directory: string): void {
+    const stat = this.#arrived.all.size > 0 && this.#privateFiles.stat(directory);
+    const arrivals = stat && this.#arrived.all.get(identityKey(stat));
+    if (!arrivals) return;
+    const isRead = this.#privateFiles.forEachEntry(directory, (path, isDirectory) => {
+      for (const arrival of arrivals) {
+        const sibling = this.#space.siblings.find(({ folderId }) => folderId === arrival.folderId);
+        const rule = sibling?.ruleIn(arrival, leafName(path), isDirectory);
+        if (rule) this.#mark(sibling!, path, { rule, isDirectory });
+        const inner = isDirectory && this.#privateFiles.stat(path);
+        if (inner) this.#addArrival(identityKey(inner), { ...arrival, path: join(arrival.path, leafName(path)) });
+      }
+    });
+    if (isRead) this.#arrived.delete(identityKey(stat));
+  }
+
+  /** Forgets the records that no other folder can need any more. */
+  onFullScan(): void {
+    const { siblings, clock } = this.#space;
+    // The other folder's event may still be on its way while the departure is being debounced.
+    const isQuiet = this.#departed.all.size > 0 && !this.#space.trees.has('unsettled');
+    if (isQuiet && !siblings.some((one) => one.isBehind(clock.monotonicMs()))) this.#departed.deleteIf(() => true);
+    for (const [path, all] of Map.groupBy(this.#marked.all, ([, { path }]) => path)) {
+      const keptCount = this.#privateFiles.table.at(path) ? DIRECTORIES_PER_PATH_MAX : 0;
+      const newestFirst = all.sort(([, a], [, b]) => Number(b.birth) - Number(a.birth));
+      for (const [key] of newestFirst.slice(keptCount)) this.#marked.delete(key);
+    }
+  }
+
+  /** Where this folder last saw a directory that it has read. */
+  lastPlaceOf(directory: Local): Origin | undefined {
+    const isIt = ({ local }: Row): boolean => local !== null && isSameFile(local, directory);
+    const row = this.#space.trees.withInode(directory.inode).find(isIt);
+    return row ? this.originAt(row.path) : this.#departed.all.get(identityKey(directory));
+  }
+
+  originAt(path: string): Origin {
+    const gitignores = directoriesAbove(join(path, UNREAD)).flatMap((directory) => {
+      const patterns = this.#gitignores.beforeAll(directory);
+      return patterns ? [[directory, patterns] as const] : [];
+    });
+    return { path, gitignores };
+  }
+
+  /** The rule of a directory's own mark. */
+  ruleOfDirectory(stat: Stat): string | null {
+    const known = stat.kind === 'directory' && this.#marked.all.get(identityKey(stat));
+    return (known && this.#privateFiles.table.at(known.path)?.covers[0]?.rule) || null;
+  }
+
+  #addArrival(key: string, arrival: Arrival): void {
+    const isOther = ({ folderId, path }: Arrival): boolean => folderId !== arrival.folderId || path !== arrival.path;
+    this.#arrived.set(key, [...(this.#arrived.all.get(key) ?? []).filter(isOther), arrival]);
+  }
+
+  /** Adds a cover that only the user's decision ends. @returns false if this group has that very entry already. */
+  #mark({ groupId }: Sibling, path: string, { rule, isDirectory, inside }: Omit<PrivateEntry, 'name'>): boolean {
+    const stat = !inside && this.#privateFiles.stat(path);
+    const isItsBase = ({ base }: Row): boolean => {
+      if (!stat || !base || identityKey(base.local) !== identityKey(stat)) return false;
+      return stat.kind !== 'file' || base.local.mtime === stat.mtime;
+    };
+    if (stat && this.#space.trees.withInode(stat.inode).some(isItsBase)) return false;
+    const cover = coverAt(path, isDirectory, { source: 'moved', rule });
+    this.#privateFiles.add(path, isDirectory, [{ ...cover, ...inside, groupId, isLost: true }]);
+    return true;
+  }
+}

@@ -1,0 +1,87 @@
+// Handles the user's return to the group. Without a membership the folder was the user's own directory, so no deletion
+// or rename from that time is published. New and edited files wait, unless the user has joined on this computer.
+//
+//   member ──▶ absent (NOT_MEMBER) ──▶ added or joined (the feed is read again) ──▶ member (after a full scan)
+//      └── a daemon that was off sees only another `member_since` ──┘
+import { hasCause } from '../../../../codec/causes/causes.ts';
+import { isMtError, type MtError } from '../../../../codec/errors.ts';
+import { ancestorsOf, hidesDescendants } from '../../core/ancestors.ts';
+import { IMPORTED, isIdentical, isLostCopy, isSame, type Row } from '../../core/entries.ts';
+import { isReplaced } from '../../core/moves.ts';
+import { unconfirmedBase } from '../../core/reconcile.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+/** Records an absence, which restored trackers may not remember. */
+export function noteRefusal({ db: { progress } }: Workspace, error: MtError): void {
+  if (isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP') && progress.epoch !== null) progress.absence = 'absent';
+  // The request was rejected or withdrawn, so a later addition is somebody else's action.
+  if (hasCause(error.reason, 'no_join_request')) delete progress.ownJoinAfter;
+}
+
+/** Notices a new membership in a page of the feed. Call it before the page's `joined` is stored. */
+export function noteMembership(space: Workspace, page: { joined: number; member_since?: number | undefined }): void {
+  const { progress } = space.db;
+  // Older trackers do not tell a new membership from a retirement of this computer.
+  const { joined, member_since: since = joined } = page;
+  const { joined: before = joined, memberSince, ownJoinAfter } = progress;
+  const isNew = joined !== before && (memberSince === undefined ? since > before : since !== memberSince);
+  const hasReturned = isNew || progress.absence === 'absent';
+  if (hasReturned) progress.absence = 'added';
+  progress.memberSince = since;
+  delete progress.ownJoinAfter;
+  if (ownJoinAfter === undefined || (ownJoinAfter === joined && !hasReturned)) return;
+  if (progress.absence) progress.absence = 'joined';
+  // The feed may have told of the membership before the user's command had its response.
+  space.waitingEntries.releaseBefore(joined);
+  space.trees.wake(['problem']);
+}
+
+/** Whether `endAbsence` must precede the next step. */
+export function isReturning({ db: { progress }, isActive }: Workspace): boolean {
+  return isActive && (progress.absence === 'added' || progress.absence === 'joined');
+}
+
+/** Takes every unpublished change for one from the absence. Call it after reading the feed and scanning everything. */
+export async function endAbsence(space: Workspace): Promise<void> {
+  const { db, trees, clock, record, waitingEntries } = space;
+  for (const row of record.mode === 'receive' ? [] : trees.below('')) {
+    const isHidden = ancestorsOf(row.path, trees).some(hidesDescendants);
+    const change = withoutRemoval(row, isHidden);
+    const isUnread = isHidden && row.local?.kind === 'directory';
+    if (change) trees.update(row.path, { ...change, state: 'dirty' });
+    if (db.progress.absence === 'added' && (isUnread || mayBeChanged(row) || isBeingUncovered(space, row)))
+      waitingEntries.addMeanwhile(row.path, row.local!, db.progress.joined!);
+    if (clock.isSliceOver()) await space.pause();
+  }
+  delete db.progress.absence;
+}
+
+/** True also for an entry that is unsettled or unreadable. Its wait ends if it turns out to be in sync. */
+function mayBeChanged(row: Row): boolean {
+  const { base, local } = row;
+  if (!local || local.kind === 'ignored' || local.kind === 'special') return false;
+  return !isSame(local, base?.local) && !isLostCopy(row);
+}
+
+/** Whether the entry is ignored only until an edit of a .gitignore has been debounced. */
+function isBeingUncovered({ exclusions: { gitignores, rules } }: Workspace, { path, local }: Row): boolean {
+  return local?.kind === 'ignored' && gitignores.hasChanges && !rules?.ignoredBy(path, true, gitignores.current);
+}
+
+/**
+ * The fields with which the row publishes no deletion, rename or change of attributes.
+ * @param isHidden the scan has not reached the entry.
+ */
+function withoutRemoval(row: Row, isHidden: boolean): Partial<Pick<Row, 'base' | 'marks'>> | null {
+  const { base, local, marks } = row;
+  if (!base || (isIdentical(local, base.local) && !isHidden)) return null;
+  // The base of a bundle that the group has removed keeps its unedited files from returning under a new name.
+  if (base.local.kind === 'bundle' && !row.remote) return null;
+  const wasFile = base.local.kind === 'file';
+  // The directory becomes a conflict copy, and the group's entry gets its name back.
+  if (row.remote && local?.kind === 'directory' && (wasFile || base.local.kind === 'link'))
+    return { base: null, marks: { ...marks, stopped: undefined, unmovable: true } };
+  if (isHidden || !local?.inode || isReplaced(row) || (!wasFile && local.kind === 'unsettled'))
+    return { base: unconfirmedBase(base) };
+  return wasFile ? { base: { ...base, local: { ...base.local, ctime: IMPORTED } } } : null;
+}

@@ -1,0 +1,91 @@
+// Holds back the deletion of an entry that the user has moved into another folder of this daemon, until that folder has
+// published it. If it may not, the deletion waits for confirmation, because neither group would have the entry.
+import { because } from '../../../../codec/causes/causes.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import type { Row } from '../../core/entries.ts';
+import { isRenamed } from '../../core/moves.ts';
+import type { Sibling } from '../base/sibling.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+type Verdict =
+  | { readonly outcome: 'publish' }
+  /** `pending`: that group's folder is still scanning or publishing. */
+  | { readonly outcome: 'pending' | 'refused'; readonly groupId: string };
+
+export class OutgoingMoves {
+  readonly #space: Workspace;
+  /** The deletions that are held back, by path. Each start reviews them again. */
+  readonly #held = new Map<string, Verdict>();
+  /** The groups that those wait for. */
+  readonly #groupIds = new Set<string>();
+  #checkedVersion = '';
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** Whether a folder that a deletion waits for has changed since the last `recheck`. */
+  get isDue(): boolean {
+    return this.#held.size > 0 && this.#version() !== this.#checkedVersion;
+  }
+
+  /** Reviews the deletion of a missing entry, and makes a refused one a problem of its row. */
+  review(row: Row): Verdict['outcome'] {
+    const verdict = this.#judge(row);
+    if (verdict.outcome === 'publish') return 'publish';
+    this.#held.set(row.path, verdict);
+    this.#groupIds.add(verdict.groupId);
+    this.#checkedVersion = '';
+    if (verdict.outcome === 'pending') return 'pending';
+    const { trees, groupId } = this.#space;
+    const problem = { code: 'NEEDS_ATTENTION', ...because('moved_away', { group: groupId, to: verdict.groupId }) };
+    trees.update(row.path, { state: 'problem', problem, marks: { ...row.marks, movedTo: verdict.groupId } });
+    return 'refused';
+  }
+
+  /** Has the rows reconciled again whose verdict has changed. */
+  async recheck(): Promise<void> {
+    const { trees, clock } = this.#space;
+    this.#checkedVersion = this.#version();
+    for (const [path, before] of this.#held) {
+      if (clock.isSliceOver()) await this.#space.pause();
+      const row = trees.get(path);
+      const isHeld = row.base && !row.local && (row.state === 'waiting' || row.state === 'problem');
+      if (isHeld && isSameVerdict(before, this.#judge(row))) continue;
+      this.#held.delete(path);
+      if (isHeld) trees.setState(path, 'dirty');
+    }
+    if (this.#held.size === 0) this.#groupIds.clear();
+  }
+
+  #judge(row: Row): Verdict {
+    const { trees, siblings } = this.#space;
+    const { movedTo, isMoveConfirmed } = row.marks;
+    if (isMoveConfirmed || (siblings.length === 0 && !movedTo) || isRenamed(row, trees)) return { outcome: 'publish' };
+    const levels = [row, ...ancestorsOf(row.path, trees)].flatMap(({ base }) => base?.local ?? []);
+    for (const sibling of siblings) {
+      const { groupId } = sibling;
+      const reception = movedTo || sibling.hasUnpublished ? sibling.receptionOf(row.base!.local) : null;
+      if (reception === 'published') return { outcome: 'publish' };
+      if (reception) return { outcome: movedTo ? 'refused' : reception, groupId };
+      if (levels.some((entry) => sibling.excludes(entry))) return { outcome: 'refused', groupId };
+    }
+    // Removing the entry from the other folder is no confirmation.
+    if (movedTo) return { outcome: 'refused', groupId: movedTo };
+    const behind = siblings.find((sibling) => this.#isBehind(sibling));
+    return behind ? { outcome: 'pending', groupId: behind.groupId } : { outcome: 'publish' };
+  }
+
+  #isBehind(sibling: Sibling): boolean {
+    return sibling.isBehind(this.#space.exclusions.crossings.lastDepartureMs);
+  }
+
+  #version(): string {
+    const awaited = this.#space.siblings.filter(({ groupId }) => this.#groupIds.has(groupId));
+    return JSON.stringify(awaited.map((sibling) => [sibling.version, this.#isBehind(sibling)]));
+  }
+}
+
+function isSameVerdict(a: Verdict, b: Verdict): boolean {
+  return a.outcome !== 'publish' && a.outcome === b.outcome && a.groupId === b.groupId;
+}

@@ -1,0 +1,118 @@
+// Answers the questions of the daemon's other folders about this one. It changes nothing, and may be called at any
+// time, also before the first round and in the middle of one.
+import { join } from '../../../../codec/group-path.ts';
+import { orNull } from '../../../../codec/or-null.ts';
+import { isSame, isSameFile, type Local, NO_BIRTH, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { IN_PROGRESS, PENDING } from '../../core/states.ts';
+import type { Stat } from '../../ports/disk.ts';
+import { isTemporary } from '../../rules/failures.ts';
+import { gitignoreRuleOf } from '../../rules/gitignore.ts';
+import type { IgnoreRules } from '../../rules/ignore.ts';
+import { rulesOf } from '../../rules/policy.ts';
+import type { Origin, PrivateEntry, Reception, Sibling } from '../base/sibling.ts';
+import { identityKey } from '../private/identity.ts';
+import { type PrivateMark, SEEN } from '../private/mark.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+export class SiblingView implements Sibling {
+  readonly folderId: string;
+  readonly groupId: string;
+  readonly #space: Workspace;
+  readonly #scanner: Scanner;
+  /** The stored rules, for a folder that has not adopted any yet. */
+  #storedRules: IgnoreRules | undefined;
+
+  constructor(space: Workspace, scanner: Scanner) {
+    this.folderId = space.record.id;
+    this.groupId = space.groupId;
+    this.#space = space;
+    this.#scanner = scanner;
+  }
+
+  get version(): string {
+    const { trees, fullScanCount } = this.#space;
+    return [trees.changeCount, fullScanCount, this.#isScanning, this.#mayPublish, this.#isWorking].join();
+  }
+
+  get hasUnpublished(): boolean {
+    const { trees, record } = this.#space;
+    return record.mode === 'receive' || [...PENDING, 'problem' as const, 'held' as const].some((one) => trees.has(one));
+  }
+
+  isBehind(atMs: number): boolean {
+    const { fullScan, fullScanCount } = this.#space;
+    const isStarting = fullScanCount === 0 && !fullScan.isOfNewFolder;
+    return this.#isScanning && (isStarting || this.#scanner.oldestRequestMs <= atMs);
+  }
+
+  receptionOf(entry: Local): Reception | null {
+    const isIt = ({ local }: Row): boolean =>
+      local?.inode === entry.inode && (isSameFile(entry, local) || (local.kind === 'unsettled' && local.birth === ''));
+    const row = this.#isScanning ? this.#space.trees.withInode(entry.inode).find(isIt) : undefined;
+    if (!row) return null;
+    if (isSame(row.local, row.remote) || isSame(row.local, row.base?.local)) return 'published';
+    return this.#mayPublish && IN_PROGRESS.includes(row.state) ? 'pending' : 'refused';
+  }
+
+  excludes(entry: Local): boolean {
+    const space = this.#space;
+    const path = this.#scanner.excluded.pathOf(entry.inode);
+    if (path === undefined || !this.#isScanning) return false;
+    const stat = orNull(() => space.disk.stat(space.diskPath(path)));
+    return stat !== null && identityKey(stat) === identityKey(entry);
+  }
+
+  originOf(directory: Local): ReturnType<Sibling['originOf']> {
+    const { privateFiles, crossings } = this.#space.exclusions;
+    const { inode, ctime: birth } = directory;
+    const place = privateFiles.table.placeOf({ inode, birth });
+    // Without a birth time, the directory might only reuse the inode of a deleted one.
+    const origin = crossings.lastPlaceOf(directory) ?? (place && birth !== NO_BIRTH && crossings.originAt(place.path));
+    return origin ? { ...origin, entries: [...(place?.marks ?? [])].flatMap(privateEntriesOf) } : null;
+  }
+
+  ruleIn({ path, gitignores }: Origin, name: string, isDirectory: boolean): string | null {
+    const patternsIn = (directory: string) => gitignores.find(([other]) => other === directory)?.[1];
+    const entry = join(path, name);
+    const rules = this.#rules;
+    const match = rules.matchesAt(entry, isDirectory, patternsIn).find(({ source }) => source !== 'built-in');
+    // Patterns outlast `--gitignore off` only until a scan has marked what they cover.
+    return match?.rule ?? (rules.usesGitignore ? null : gitignoreRuleOf(patternsIn, entry, isDirectory));
+  }
+
+  ruleOf(entry: Stat): string | null {
+    const { exclusions, waitingEntries } = this.#space;
+    const rule = exclusions.privateFiles.waitingRuleOf(entry) ?? exclusions.crossings.ruleOfDirectory(entry);
+    return rule ?? (waitingEntries.has(entry) ? MESSAGES.unconfirmedRule : null);
+  }
+
+  get #rules(): IgnoreRules {
+    const { exclusions, settings, db } = this.#space;
+    if (exclusions.rules) return exclusions.rules;
+    this.#storedRules ??= rulesOf(settings, db.progress.settings ?? { team: false, rules: [] }, db.progress.keptRules);
+    return this.#storedRules;
+  }
+
+  get #isScanning(): boolean {
+    const { isActive, failure, record, db } = this.#space;
+    return isActive && !failure && !record.movingFrom && db.progress.settings !== null;
+  }
+
+  get #isWorking(): boolean {
+    return IN_PROGRESS.some((state) => this.#space.trees.has(state));
+  }
+
+  get #mayPublish(): boolean {
+    const { record, trackerError } = this.#space;
+    return !record.isPaused && (!trackerError || isTemporary(trackerError));
+  }
+}
+
+function privateEntriesOf([name, { covers, isDirectory }]: [string, PrivateMark]): PrivateEntry[] {
+  if (name.startsWith(SEEN)) return [];
+  return covers
+    .filter(({ source }) => source !== 'built-in')
+    .map(({ rule, pattern, parent }) => ({ name, isDirectory, rule, ...(pattern && { inside: { pattern, parent } }) }));
+}

@@ -1,0 +1,33 @@
+// Lists the folders between which the user can move entries. The scanner asks for each new entry, so the lists are cached.
+import { getOrInsert } from '../../../codec/maps.ts';
+import { pathWithin } from '../disk/root.ts';
+import type { Sibling } from '../engine/engine.ts';
+import type { Folder } from './folder.ts';
+
+export class Siblings {
+  readonly #lists = new Map<string, Sibling[]>();
+  #folders: readonly Folder[] = [];
+
+  /** @param folders all running ones. The array is replaced whenever one starts or stops. */
+  of(folderId: string, folders: readonly Folder[]): readonly Sibling[] {
+    if (folders !== this.#folders) this.invalidate();
+    this.#folders = folders;
+    return getOrInsert(this.#lists, folderId, () => {
+      const own = folders.find(({ record }) => record.id === folderId);
+      const others = folders.filter((other) => own && !covers(own, other) && !covers(other, own));
+      return others.map(({ engine }) => engine.asSibling);
+    });
+  }
+
+  /** Call it after a folder's directory or nesting has changed. */
+  invalidate(): void {
+    this.#lists.clear();
+  }
+}
+
+/** Whether one folder also scans the other's directory, so that both see an entry that has not moved. */
+function covers(outer: Folder, inner: Folder): boolean {
+  if (outer.record.path === inner.record.path) return true;
+  const path = pathWithin(outer.record.path, inner.record.path);
+  return path !== null && !outer.view.settings.nested.includes(path);
+}

@@ -1,0 +1,174 @@
+// Only a member's own action is published: after a return to the group, after a move between two groups' folders, and
+// in a first sync. test/sim/folder/firm-stories.ts varies these cases.
+
+import { renameSync } from 'node:fs';
+import * as assert from 'uvu/assert';
+import { type Content, expectEverywhere, Folder, manyFiles, runSideBySide, Scene } from '../../harness/folders.ts';
+import { BINS } from '../../harness/program.ts';
+import { safety } from '../../harness/safety.ts';
+import { until } from '../../harness/until.ts';
+
+const FILES = { plan: 'plan', rules: 'rules', 'staff/list': 'list' };
+
+/** Waits until exactly these paths wait, each given as `cause path`. */
+async function untilWaiting(folder: Folder, ...expected: string[]): Promise<void> {
+  let found: string[] = [];
+  const isReached = async (): Promise<boolean> => {
+    found = ((await folder.status()).waiting ?? []).map(({ cause, path }) => `${cause} ${path}`).sort();
+    return found.join() === expected.sort().join();
+  };
+  await until('the paths wait', isReached, { everyMs: 200 }).catch(() => assert.equal(found, expected));
+}
+
+/** Two groups of Ann's, both synced on Cat's computer. */
+async function twoGroups(
+  scene: Scene,
+  content: Content,
+): Promise<Record<'ann' | 'cat' | 'annOther' | 'catOther', Folder>> {
+  const members = [scene.ann, await scene.member('cat')] as const;
+  const [ann, cat] = await scene.pair(content, { members });
+  const [annOther, catOther] = await new Scene(scene.world, `${scene.group}b`, scene).pair({}, { members });
+  return { ann, cat, annOther, catOther };
+}
+
+runSideBySide('own actions', [
+  {
+    name: 'a member who is added again gets her deleted files back, and her new ones wait',
+    hasOwnCluster: true,
+    async run(scene) {
+      const [ann, cat] = await scene.pair(FILES);
+      const limits = ['limits', '--registration', 'invited', '--tracker-info', scene.world.trackerInfo];
+      await scene.world.spawn('operator', BINS.trackerd, limits).exit();
+      await cat.ok('leave_group');
+      await cat.ok('join_group');
+      await ann.ok('reject_request', cat.member.name);
+      await cat.member.program.stop();
+      await cat.member.start();
+      await cat.untilStatus('attention');
+      cat.remove('rules');
+      cat.remove('staff');
+      cat.write({ letter: 'private', plan: 'her notes' });
+      await ann.ok('add_member', cat.member.name);
+      await untilWaiting(cat, 'meanwhile letter', 'meanwhile plan');
+      await cat.untilHas('rules', 'rules');
+      await cat.untilHas('staff/list', 'list');
+      await expectEverywhere([ann], FILES);
+      cat.remove('letter');
+      await cat.ok('sync', '--confirm');
+      await expectEverywhere([cat, ann], { ...FILES, plan: 'her notes' });
+
+      const watched = new Folder(cat.member, scene.group, cat.member.path('scans'));
+      watched.write({ first: 'first' });
+      await cat.member.ok('watch', watched.root, scene.group);
+      await ann.untilHas('first', 'first');
+      await cat.member.program.stop();
+      await ann.ok('remove_member', cat.member.name);
+      watched.write({ second: 'second' });
+      await ann.ok('add_member', cat.member.name);
+      await cat.member.start();
+      await until('the watch names it', async () =>
+        /repeat mt watch/.test(JSON.stringify(await cat.member.ok('watch'))),
+      );
+      safety.equal((await ann.listed()).includes('second'), false);
+      await cat.member.ok('watch', watched.root, scene.group);
+      await ann.untilHas('second', 'second');
+    },
+  },
+  {
+    name: 'a member who joins again herself publishes her new files, and no deletion',
+    async run(scene) {
+      const [ann, bob] = await scene.pair(FILES);
+      const ways = {
+        request: () => scene.admit(scene.ann, scene.bob),
+        invitation: async () => scene.bob.ok('join', (await ann.ok<{ code: string }>('invite')).code),
+      };
+      for (const [way, join] of Object.entries(ways)) {
+        await bob.ok('leave_group');
+        bob.remove('staff');
+        bob.write({ report: way });
+        await join();
+        await expectEverywhere([bob, ann], { ...FILES, report: way });
+      }
+    },
+  },
+  {
+    name: "a private file waits after its directory has moved into another group's folder",
+    async run(scene) {
+      const { ann, cat, annOther, catOther } = await twoGroups(scene, { 'site/index': 'index', 'app/main': 'main' });
+      await cat.ok('ignore', 'site/.env', '*.key', '--local');
+      cat.write({ 'site/.env': 'secret' });
+      await cat.ok('wait');
+      renameSync(cat.path('site'), catOther.path('site'));
+      await untilWaiting(catOther, 'uncovered site/.env');
+      await cat.member.program.stop();
+      cat.write({ 'app/new/unseen.key': 'key' });
+      renameSync(cat.path('app'), catOther.path('tool'));
+      await cat.member.start();
+      await untilWaiting(catOther, 'uncovered site/.env', 'uncovered tool/new/unseen.key');
+      await expectEverywhere([cat, ann], {});
+      safety.equal(await annOther.listed(), ['site/index', 'tool/main']);
+      await catOther.ok('sync', '--confirm');
+      await annOther.untilHas('site/.env', 'secret');
+    },
+  },
+  {
+    name: 'the deletion of a directory waits after its move into a folder whose user only reads',
+    async run(scene) {
+      // Enough for the guard, which must neither ask a second time nor stop other changes.
+      const clients = manyFiles('Clients', 110);
+      const waiting = Object.keys(clients).map((path) => `moved ${path}`);
+      const { ann, cat, annOther, catOther } = await twoGroups(scene, clients);
+      await annOther.ok('change_role', cat.member.name, 'reader');
+      renameSync(cat.path('Clients'), catOther.path('Clients'));
+      await untilWaiting(cat, ...waiting);
+      await cat.untilTrouble('Clients/0', new RegExp(`${catOther.group},.* ${cat.group} `));
+      catOther.remove('Clients');
+      await catOther.ok('wait');
+      cat.write({ note: 'note' });
+      await ann.untilHas('note', 'note');
+      await cat.ok('sync', '--undo');
+      await expectEverywhere([cat, ann], { ...clients, note: 'note' });
+      renameSync(cat.path('Clients'), catOther.path('Clients'));
+      await untilWaiting(cat, ...waiting);
+      await cat.ok('sync', '--confirm');
+      await expectEverywhere([cat, ann], { note: 'note' });
+    },
+  },
+  {
+    name: 'what is moved out of a waiting directory keeps waiting',
+    async run(scene) {
+      const [ann, bob] = await scene.pair({ '.gitignore': 'secrets/' });
+      await ann.ok('ignore', '--gitignore', 'on');
+      await bob.ok('wait');
+      bob.write({ 'secrets/old/key': 'old key', 'secrets/key': 'key' });
+      await bob.ok('wait');
+      ann.write({ '.gitignore': 'other' });
+      await untilWaiting(bob, 'uncovered secrets');
+      bob.rename('secrets/old', 'old');
+      bob.rename('secrets/key', 'key');
+      await untilWaiting(bob, 'uncovered secrets', 'uncovered old', 'uncovered key');
+      safety.equal(await ann.listed(), ['.gitignore']);
+    },
+  },
+  {
+    name: "a first sync keeps the original of a purged file, and leaves out other products' deleted files",
+    async run(scene) {
+      const [ann, bob] = await scene.join();
+      await ann.ok('ignore', '!.stversions');
+      ann.write({ 'Private/tax.txt': 'tax', '.stversions/shared': 'shared' });
+      await (await ann.sync()).ok('wait');
+      await ann.ok('ignore', '!.stversions', '--remove');
+      ann.remove('Private');
+      await ann.ok('wait');
+      await ann.ok('purge', 'Private', '--yes');
+      bob.write({ 'Private/tax.txt': 'tax', '#recycle/a': 'a', '.stversions/b': 'b', '.dropbox.cache/c': 'c' });
+      await bob.sync('--yes');
+      await bob.untilTrouble('Private/tax.txt', /purged.*Delete it/);
+      await bob.untilHas('.stversions/shared', 'shared');
+      bob.write({ '.stversions/shared': 'edited' });
+      await ann.untilHas('.stversions/shared', 'edited');
+      safety.equal(bob.read('Private/tax.txt'), 'tax');
+      await expectEverywhere([ann], { '.stversions/shared': 'edited' });
+    },
+  },
+]);

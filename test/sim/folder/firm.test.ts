@@ -1,0 +1,85 @@
+// Two groups on one computer, and members who return. `npm run sim:firm` plays more of the stories.
+
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
+import { firmStoryOf } from './firm-stories.ts';
+import { type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
+
+const test = suite('a firm');
+
+for (let seed = 0; seed < 21; seed++) test(`story ${seed}`, firmStoryOf(seed));
+
+/** Bob's daemon is off while he is removed, works in his directory, and is admitted again. */
+async function whileAbsent({ sim, bob }: Script, work: () => void, isOwnJoin = false): Promise<void> {
+  bob.computer.kill();
+  sim.trackers.remove('bob');
+  work();
+  sim.trackers.admit('bob', isOwnJoin);
+  bob.computer.start();
+  await sim.rest();
+}
+
+function waitingAt({ bob }: Script): string[] {
+  return bob.computer.engine!.view.waiting().map(({ path }) => path);
+}
+
+test(
+  'a directory that is unreadable at the return publishes nothing later',
+  scripted({ 'd/f': 'f', 'd/e/g': 'g' }, async (script) => {
+    const { sim, ann, bob } = script;
+    const { fs } = bob.computer;
+    await whileAbsent(script, () => {
+      sh(bob, 'rm d/f; put d/e/letter');
+      fs.modify(fs.find('d')!, { isUnreadable: true });
+    });
+    fs.modify(fs.find('d')!, { isUnreadable: false });
+    await sim.rest();
+    sh(bob, 'put d/e/later');
+    await sim.rest();
+    assert.equal([listing(ann), waitingAt(script)], ['d/e/g d/e/later d/f', ['d/e/letter']]);
+  }),
+);
+
+test(
+  'a .gitignore that was edited during the absence publishes nothing',
+  scripted({ '.gitignore': 'key' }, async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    await sim.rest();
+    await whileAbsent(script, () => bob.write({ '.gitignore': 'other', key: 'secret' }));
+    assert.equal(ann.content(), { '.gitignore': 'key' });
+  }),
+);
+
+test(
+  'joining does not release what waits from an earlier absence',
+  scripted({ f: 'f' }, async (script) => {
+    const { ann, bob } = script;
+    await whileAbsent(script, () => sh(bob, 'put letter'));
+    await whileAbsent(script, () => sh(bob, 'put report'), true);
+    assert.equal([listing(ann), waitingAt(script)], ['f report', ['letter']]);
+  }),
+);
+
+test(
+  'waiting edits do not make the guard hold other changes',
+  scripted(
+    { a: 'a', b: 'b' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      await whileAbsent(script, () => sh(bob, 'put a; put b'));
+      sh(bob, 'put c');
+      await sim.rest();
+      assert.equal(ann.content(), { a: 'a', b: 'b', c: 'bob c' });
+      for (const text of ['bob a', 'bob b']) sim.ledger.confirmed.add(text);
+      bob.computer.command((engine) => engine.confirmWaiting());
+      await sim.rest();
+      assert.equal(ann.content(), bob.content());
+    },
+    100,
+  ),
+);
+
+test.run();
