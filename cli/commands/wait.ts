@@ -10,6 +10,8 @@ export default class Wait extends BaseCommand {
 
 It scans the folder, then returns once this computer has published all its changes and has everything that the group had at that moment. Ignored and deselected paths do not count, nor do files that exceed a keeper's --room.
 
+With --for or --everyone, it also waits for the changes that those computers are publishing, such as the files of a first sync.
+
 There is no time limit unless you give --timeout. If only a person can unblock the folder, it fails with NEEDS_ATTENTION and says why.`;
   static override examples = [
     'mt wait lab',

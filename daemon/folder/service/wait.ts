@@ -13,6 +13,12 @@ const RECHECK_MS = 1_000;
 const LISTED_MAX = 3;
 /** A file that has kept changing may have been closed just before the wait. By this time its debounce has ended. */
 const RESTLESS_MS = 5_000;
+/**
+ * A wait for other computers repeats if the group has changed meanwhile. The first pass notices that one of them is
+ * publishing, the second outlasts its backlog (engine/round/backlog.ts), and the third brings that to everybody. The
+ * limit lets a wait end in a group that never rests.
+ */
+const PASSES_MAX = 3;
 
 export interface WaitRequest {
   readonly userId: string | null;
@@ -36,10 +42,13 @@ export interface WaitRequest {
 export async function waitForFolders(engines: readonly Engine[], request: WaitRequest): Promise<number> {
   const limit = request.timeoutMs === undefined ? [] : [AbortSignal.timeout(request.timeoutMs)];
   const wait = new Wait(engines[0]!, request, AbortSignal.any([request.signal, ...limit]));
-  let revision = 0;
-  for (const engine of engines) revision = Math.max(revision, await wait.forThisComputer(engine));
-  if (request.userId !== null || request.everyone) await wait.forOthers(revision);
-  return revision;
+  for (let pass = 1; ; pass++) {
+    let revision = 0;
+    for (const engine of engines) revision = Math.max(revision, await wait.forThisComputer(engine));
+    if (request.userId === null && !request.everyone) return revision;
+    const latest = await wait.forOthers(revision);
+    if (latest <= revision || pass === PASSES_MAX) return revision;
+  }
 }
 
 type Device = Devices['devices'][number];
@@ -59,6 +68,8 @@ export function stateOfDevice({ applied, state }: Device, revision: number): Fol
 }
 
 function hasRevision({ applied, state }: Device, revision: number): boolean {
+  // A starting folder reports 0, which is also the revision of an empty group.
+  if (applied === 0 && state === 'syncing') return false;
   return applied !== null && applied >= revision && !(state && STOPPED[state]);
 }
 
@@ -107,7 +118,8 @@ class Wait {
     }
   }
 
-  async forOthers(revision: number): Promise<void> {
+  /** Waits until the requested computers have this revision. @returns the group's revision at that moment. */
+  async forOthers(revision: number): Promise<number> {
     const { userId } = this.#request;
     for (;;) {
       const answer = await this.#devices();
@@ -116,7 +128,8 @@ class Wait {
           ? null
           : answer.devices.filter(({ user_id }) => userId === null || user_id === userId);
       const behind = devices?.filter((device) => !hasRevision(device, revision)) ?? [];
-      if (devices && (userId === null ? behind.length === 0 : behind.length < devices.length)) return;
+      const isReached = devices && (userId === null ? behind.length === 0 : behind.length < devices.length);
+      if (isReached && !(answer instanceof MtError)) return answer.revision;
       if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
         const advice = withCommand('Upgrade that daemon, or wait for another member with ', '--for', '.');
         throw new MtError(

@@ -3,7 +3,12 @@
 // the folder never mistakes its own change for somebody else's.
 
 import { printable } from '../../../../codec/ids.ts';
-import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
+import {
+  BATCH_ITEMS_MAX,
+  type Commit,
+  type CommitResult,
+  type FolderState,
+} from '../../../../codec/tracker/tree-rpc.ts';
 import { heldContentOf } from '../../core/copies.ts';
 import { assumedRemote, lastingMarks } from '../../core/entries.ts';
 import { UNRECONCILED } from '../../core/states.ts';
@@ -62,7 +67,7 @@ export class Committer {
   /** Whether the trackers lack the mode, the applied revision or the state. */
   get isReportDue(): boolean {
     const { db, clock, fullScanCount } = this.#space;
-    const state = ownStateOf(this.#space);
+    const state = this.#state();
     // Until the startup scan ends, the folder may have unseen changes from while its daemon was off.
     const isBrief =
       state === 'syncing' && fullScanCount > 0 && db.progress.reported === reportKey(this.#report('up_to_date'));
@@ -350,7 +355,14 @@ export class Committer {
     this.#scanner.request(row.path);
   }
 
-  #report(state = ownStateOf(this.#space)): Report {
+  /** Returns the state to report. A folder that announces itself has a full scan ahead, which has not begun yet. */
+  #state(): FolderState {
+    const state = ownStateOf(this.#space);
+    const isStarting = this.#space.db.progress.applied === 0 && this.#scanner.isFullScanPending;
+    return state === 'up_to_date' && isStarting ? 'syncing' : state;
+  }
+
+  #report(state = this.#state()): Report {
     const { record, db } = this.#space;
     const mode = record.isActive ? record.mode : 'off';
     // Older trackers and daemons know no state.

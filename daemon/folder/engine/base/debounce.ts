@@ -170,6 +170,13 @@ export class Debounce {
     return this.#decide(path, { stat: null, sinceMs, dueMs }, GRACE_MS) === 'quiet' ? 'quiet' : 'waiting';
   }
 
+  /** Reports whether a file waits for its writer, or has kept changing for longer than a debounce. */
+  isStillWritten(path: string): boolean {
+    const pending = this.#pending.get(path);
+    if (!pending?.stat) return false;
+    return pending.pollAtMs !== undefined || pending.dueMs - pending.sinceMs > 2 * DEBOUNCE_MS;
+  }
+
   forget(path: string): void {
     this.#pending.delete(path);
   }
