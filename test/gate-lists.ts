@@ -93,6 +93,7 @@ const LONG = files(
   'sim/folder/entries',
   'sim/folder/everyday',
   'sim/folder/fallbacks',
+  'sim/folder/firm',
   'sim/folder/first-scan',
   'sim/folder/full-scan',
   'sim/folder/guard',
@@ -105,6 +106,7 @@ const LONG = files(
   'sim/folder/rule-histories',
   'sim/folder/seeds',
   'sim/folder/unknown-errors',
+  'sim/folder/wait-races',
   'sim/folder/whole-move',
   'sim/folder/work-growth',
   'sim/keeper/keepers',
@@ -159,12 +161,14 @@ const REQUIRED = files(
   'cluster/persistence/power-cut',
   // The simulators' seeds.
   'sim/accounts/seeds',
+  'sim/folder/firm',
   'sim/folder/seeds',
   'sim/keeper/keepers',
   // The journeys that guard most against a loss or a leak.
   'e2e/folders/folder-guard',
   'e2e/folders/folder-last-copies',
   'e2e/folders/folder-restore',
+  'e2e/folders/own-actions',
   'e2e/folders/private-files',
 );
 

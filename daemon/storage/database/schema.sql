@@ -3,7 +3,7 @@
 
 -- Key-value settings: the session, the trusted cluster keys, the cluster's members, the outbox's client id.
 CREATE TABLE settings (
-  key   TEXT PRIMARY KEY,
+  key   TEXT PRIMARY KEY, -- see settings-table.ts
   value TEXT NOT NULL -- JSON
 ) STRICT, WITHOUT ROWID;
 
