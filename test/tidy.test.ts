@@ -5,6 +5,7 @@ import { join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findCycle, hasLayer, importsIn, importsUpward, isExempt } from './layers.ts';
+import { privateWordsIn, STYLE_RULES } from './style.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -206,6 +207,30 @@ test('no program reads our own sentences: it looks at their causes (codec/causes
     [],
   );
 });
+
+test("names and comments use the field's terms", () => {
+  assert.is(privateWordsIn("const bestHeir = CODE_LIFE_MS; // It's news\nsend({ life_ms, text: 'door' });").length, 3);
+  assert.equal(
+    layered.flatMap((file) => privateWordsIn(read(file), file).map((advice) => `${file}: ${advice}`)),
+    [],
+  );
+});
+
+for (const { name, forbidden, example, except } of STYLE_RULES) {
+  test(name, () => {
+    assert.ok(example.match(forbidden));
+    const files = all.filter((file) => /\.(tsx?|cjs)$/.test(file) && file !== except);
+    assert.equal(
+      files.flatMap(
+        (file) =>
+          read(file)
+            .match(forbidden)
+            ?.map((text) => `${file}: ${text.trim()}`) ?? [],
+      ),
+      [],
+    );
+  });
+}
 
 test('no program is started by its bare name', () => {
   const product = sources.filter(

@@ -46,13 +46,13 @@ export function TopFolderField({ path, onInput }: { path: string; onInput: (path
 
 /** The banner of waiting groups, above every view but "This computer". */
 export function WaitingBar() {
-  const { data: answer, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
+  const { data, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
   const hidden = postponed.value ?? localStorage.getItem(STORAGE_KEY)?.split(' ') ?? [];
   const postpone = (groupId: Id) => {
     postponed.value = [...hidden, groupId];
     localStorage.setItem(STORAGE_KEY, postponed.value.join(' '));
   };
-  const waiting = answer?.waiting.filter(({ group_id }) => !hidden.includes(group_id)) ?? [];
+  const waiting = data?.waiting.filter(({ group_id }) => !hidden.includes(group_id)) ?? [];
   return <WaitingGroups waiting={waiting} onChanged={refresh} onPostpone={postpone} />;
 }
 
@@ -118,12 +118,12 @@ function WaitingGroups({ waiting, onChanged, onPostpone }: WaitingProps) {
 
 /** The top folder's section of "This computer". */
 export function TopFolderSettings() {
-  const { data: answer, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
+  const { data, refresh } = useQuery('show_top_folder', {}, REFRESH_MS);
   /** null: the dialog is closed. */
   const [typed, setTyped] = useState<string | null>(null);
   const [isMove, setIsMove] = useState(false);
-  if (answer === null) return null;
-  const { path, state, waiting, loose, notes, left_behind } = answer;
+  if (data === null) return null;
+  const { path, state, waiting, loose, notes, left_behind } = data;
   const open = () => attempt(async () => setTyped(path ?? (await proposeTopFolder())));
   const set = async (to: string | null) => {
     if (await attempt(() => rpc('set_top_folder', { path: to, ...(isMove && to !== null && { move: true }) })))

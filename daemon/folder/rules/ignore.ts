@@ -57,7 +57,7 @@ const VOLUMES = [
 ];
 const JUNK = [...SIDECARS, ...UNFINISHED, ...EDITORS, ...OS_METADATA, ...VOLUMES];
 /**
- * The deleted files, earlier versions and caches of file servers and other sync products. Releases up to 0.7.0 published
+ * Deleted files, earlier versions and caches of file servers and other sync products. Releases up to 0.7.0 published
  * them, so these defaults spare the entries that the group has.
  */
 const LEFTOVERS = [
@@ -193,7 +193,7 @@ export class IgnoreRules {
     });
   }
 
-  /** The default for another product's leftovers that excludes the path or an ancestor, unless the group has the path. */
+  /** The default for another product's leftovers that excludes a path or an ancestor, unless the group has the path. */
   leftoverRuleOf(path: string, isDirectory: boolean): string | null {
     if (!MAY_BE_LEFTOVER.test(path)) return null;
     return firstOfLevels(path, isDirectory, (...level) => this.#leftovers.match(...level) || null);

@@ -181,7 +181,7 @@ export class Folders implements FolderPort {
     for (const folder of groupId === null ? this.#folders : this.of(groupId)) folder.engine.onGap();
   }
 
-  /** Runs the user's request to join groups, and then tells their folders that the return is the user's own decision. */
+  /** Runs the user's request to join groups, then notifies their folders that the user chose to return. */
   async join<T>(request: () => Promise<T>, groupsOf: (result: T) => readonly string[]): Promise<T> {
     const before = new Map(this.#folders.map(({ record, view }) => [record.id, view.progress.joined]));
     const result = await request();

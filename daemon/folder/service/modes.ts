@@ -459,7 +459,7 @@ function remainingSources(record: FolderRecord, to: string): FolderRecord['movin
   return movingFromAll([...moveSourcesOf(record), present].filter(({ path }) => hasFilesApartFrom(path, to, record)));
 }
 
-/** Publishes what a watch has from a time without membership. It has no `--confirm`, so repeating `mt watch` does that. */
+/** Publishes what a watch has from a time without membership. It has no `--confirm`, so a repeated `mt watch` does. */
 async function releaseAbsence({ engine, view }: Folder): Promise<void> {
   await engine.onOwnJoin();
   await engine.confirmWaiting(view.waiting().filter(({ cause }) => cause === 'meanwhile'));

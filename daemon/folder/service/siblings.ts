@@ -1,4 +1,5 @@
-// Lists the folders between which the user can move entries. The scanner asks for each new entry, so the lists are cached.
+// Lists the folders between which the user can move entries. The scanner needs a list for each new entry, so the lists
+// are cached.
 import { getOrInsert } from '../../../codec/maps.ts';
 import { pathWithin } from '../disk/root.ts';
 import type { Sibling } from '../engine/engine.ts';

@@ -1,5 +1,5 @@
 -- The daemon's persistent state: one SQLite file in its data directory. Times are Unix ms unless the column's name gives another unit.
--- Version 1 (PRAGMA user_version). A change after the first release is a numbered migration in store.ts, never an edit here.
+-- Version 1 (PRAGMA user_version). A change after the first release is a numbered migration in database.ts, never an edit here.
 
 -- Key-value settings: the session, the trusted cluster keys, the cluster's members, the outbox's client id.
 CREATE TABLE settings (

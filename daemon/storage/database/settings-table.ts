@@ -73,7 +73,7 @@ export const SETTINGS = {
   outbox_client: tokenSchema,
   /** What removed folders ignored, until another folder has inherited it (folder/rules/inheritance.ts). */
   removed_folders: v.array(removedFolderSchema),
-  /** Where each user's team groups appear (top/top-folder.ts). */
+  /** Where each user's team groups appear (daemon/folder/top-folder/). */
   top_folders: v.array(
     v.object({
       userId: idSchema,

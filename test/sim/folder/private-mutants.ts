@@ -1,4 +1,4 @@
-// Known ways to publish what no user meant to. The stories of private-stories.ts and firm-stories.ts must catch each one.
+// Known ways to publish what no user meant to. The stories of private-stories.ts and firm-stories.ts must catch each.
 import { huntAll, type Mutant } from '../../harness/mutants.ts';
 
 type Bug = readonly [name: string, start: number, file: string, find: string, replace: string];

@@ -169,7 +169,7 @@ const MIGRATIONS: readonly ((sql: Sqlite) => void)[] = [
   },
   (sql) => sql.exec(VERSION_4),
   (sql) => sql.exec(VERSION_5),
-  // Version 6 changes no table. It keeps out earlier releases, which would publish what waits as `meanwhile` or `moved`.
+  // Version 6 changes no table. It bars earlier releases, which would publish what waits as `meanwhile` or `moved`.
   () => {},
 ];
 

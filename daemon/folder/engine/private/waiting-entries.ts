@@ -1,6 +1,6 @@
 // Remembers the scanned entries that wait for confirmation. Each is stored under its identity, which follows renames,
 // conflict copies and moves to other folders. A change from a time without membership is also stored under its path,
-// which outlasts saves that replace the file. No step of the reconciler can drop these records, as it could a row's mark.
+// which outlasts saves that replace the file. No reconciler step can drop these records, as it could a row's mark.
 import { parentOf } from '../../../../codec/group-path.ts';
 import { isSame, type Local, type Row } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';

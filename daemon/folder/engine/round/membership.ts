@@ -31,7 +31,7 @@ export function noteMembership(space: Workspace, page: { joined: number; member_
   delete progress.ownJoinAfter;
   if (ownJoinAfter === undefined || (ownJoinAfter === joined && !hasReturned)) return;
   if (progress.absence) progress.absence = 'joined';
-  // The feed may have told of the membership before the user's command had its response.
+  // The feed may have reported the membership before the user's command had its response.
   space.waitingEntries.releaseBefore(joined);
   space.trees.wake(['problem']);
 }

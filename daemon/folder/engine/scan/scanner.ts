@@ -79,7 +79,7 @@ export class Scanner {
     };
   }
 
-  /** When the oldest unfinished request was made, on the monotonic clock. The later steps of a full scan do not count. */
+  /** When the oldest unfinished request was made, on the monotonic clock. A full scan's later steps do not count. */
   get oldestRequestMs(): number {
     return Math.min(this.#requestedAtMs, this.#servingSinceMs);
   }
