@@ -1,9 +1,8 @@
 // Which contents a row counts as having, and why it releases one.
 //
-//   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change has not been reconciled
-//   yet
+//   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change is not reconciled yet
 //   withheld   a user's change has replaced them and may still be published: it is ignored, held, being written or
-//   refused for now
+//              refused for now
 //   gone       anything else. Only this lets the trackers make an earlier version current
 //
 // Holdings are declared by content, and archived versions count, so neither a move nor the archiving of a deleted file

@@ -232,8 +232,8 @@ export class IgnoreRules {
   }
 
   /**
-   * Returns the path rules that may match below a directory. With one such as `build/**`, nothing that is moved out of
-   * `build` would ever sync.
+   * Returns the path rules that may match below a directory, except those that match the directory itself. Otherwise,
+   * with `build/**`, nothing that is moved out of `build` would ever sync.
    */
   reachingInto(directory: string): RuleMatch[] {
     return this.#pathRules.filter(({ rule }) => reachesInto(rule, directory) && !matches(rule, directory, true));

@@ -6,8 +6,7 @@
 //   moved       its deletion waits, because it is now in a folder that may not publish it (siblings/outgoing-moves.ts)
 //   unapplied   it is new, and a .gitignore above it cannot be applied whole
 //   purged      the owner has purged its content, and it was here before the folder learned of that. Or it may be an
-//   old copy,
-//               and lies where a purged bundle was
+//               old copy, and is where a purged bundle was
 //
 // All but the first are problems of their rows. Marks or waiting-entries.ts remember them, so that they follow renames.
 

@@ -123,7 +123,7 @@ export function negatedBy(patterns: readonly string[]): (...cover: Parameters<Co
 }
 
 /**
- * Returns a revision that lifts the covers whose rules people have removed or negated with `mt ignore`. Another rule
+ * Returns a function that lifts the covers whose rules people have removed or negated with `mt ignore`. Another rule
  * that matches the origin takes over: after a restore of the trackers, that is the kept rule.
  * @param known the `!` rules that were in force before, and so lift nothing.
  */
