@@ -3,6 +3,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
+import { Firm } from './firm.ts';
 import { firmStoryOf } from './firm-stories.ts';
 import { type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
@@ -81,5 +82,39 @@ test(
     100,
   ),
 );
+
+for (const seed of [1, 2, 3, 4]) {
+  test(
+    `a file that was just saved waits with the directory that moves into a reader's folder (seed ${seed})`,
+    scripted({ 'd/f': 'f', 'd/g': 'g' }, async (script) => {
+      const firm = new Firm(script, seed);
+      using _ = { [Symbol.dispose]: () => firm.close() };
+      const [home, other] = firm.groups;
+      other.sim.trackers.setRole('bob', 'reader');
+      await firm.rest();
+      firm.disturb();
+      sh(home.bob, 'put d/f.tmp; mv d/f.tmp d/f');
+      firm.move(home, 'd', other, 'd');
+      await firm.rest();
+      assert.equal([listing(home.ann), waitingAt(script).sort()], ['d/f d/g', ['d/f', 'd/g']]);
+    }),
+  );
+
+  test(
+    `a move into a folder that publishes it never asks for confirmation (seed ${seed})`,
+    scripted({ 'd/f': 'f', 'd/.gitignore': 'x', 'd/e/g': 'g', 'd/e/h/i': 'i' }, async (script) => {
+      const firm = new Firm(script, seed);
+      using _ = { [Symbol.dispose]: () => firm.close() };
+      const [home, other] = firm.groups;
+      if (seed % 2 === 0) other.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+      await firm.rest();
+      const before = listing(home.ann);
+      home.sim.onStep.add(() => assert.equal(waitingAt(script), []));
+      firm.move(home, 'd', other, 'd');
+      await firm.rest();
+      assert.equal([listing(home.ann), listing(other.ann)], ['', before]);
+    }),
+  );
+}
 
 test.run();

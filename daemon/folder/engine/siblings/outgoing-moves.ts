@@ -62,13 +62,20 @@ export class OutgoingMoves {
     const { trees, siblings } = this.#space;
     const { movedTo, isMoveConfirmed } = row.marks;
     if (isMoveConfirmed || (siblings.length === 0 && !movedTo) || isRenamed(row, trees)) return { outcome: 'publish' };
-    const levels = [row, ...ancestorsOf(row.path, trees)].flatMap(({ base }) => base?.local ?? []);
+    const ancestors = ancestorsOf(row.path, trees);
+    const levels = [row, ...ancestors].flatMap(({ base }) => base?.local ?? []);
+    const departed = ancestors.flatMap(({ base, local }) => (base && !local ? base.local : []));
     for (const sibling of siblings) {
       const { groupId } = sibling;
       const reception = movedTo || sibling.hasUnpublished ? sibling.receptionOf(row.base!.local) : null;
       if (reception === 'published') return { outcome: 'publish' };
       if (reception) return { outcome: movedTo ? 'refused' : reception, groupId };
       if (levels.some((entry) => sibling.excludes(entry))) return { outcome: 'refused', groupId };
+      // A save that replaced the file has given it another inode, so only its directory shows where it went.
+      for (const directory of !movedTo && sibling.hasUnpublished ? departed : []) {
+        const outcome = sibling.receptionOf(directory);
+        if (outcome && outcome !== 'published') return { outcome, groupId };
+      }
     }
     // Removing the entry from the other folder is no confirmation.
     if (movedTo) return { outcome: 'refused', groupId: movedTo };
