@@ -31,7 +31,7 @@ To move the top folder, use --move. Moving it to another disk by hand can delete
     move: Flags.boolean({ description: "Move the groups' folders to the directory, also on another disk" }),
     off: Flags.boolean({ description: 'No more groups appear. The folders keep syncing' }),
   };
-  static override errors = [...CHANGE_ERRORS, 'PATH_NOT_FOUND', 'PERMISSION', 'DISK_FULL'] as const;
+  static override errors = [...CHANGE_ERRORS, 'PATH_NOT_FOUND', 'PERMISSION', 'DISK_FULL', 'NEEDS_ATTENTION'] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { withCause } from '../../../codec/causes/causes.ts';
 import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
-import { MtError, withCommand } from '../../../codec/errors.ts';
+import { MtError, nullOn, withCommand } from '../../../codec/errors.ts';
 import { shellWord } from '../../../codec/system/base/shell-word.ts';
 import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
@@ -159,7 +159,10 @@ export class Modes {
    */
   async follow(folder: Folder, path: string, wait: CallSettings): Promise<void> {
     const { groupId, mode, isArrived = false } = folder.record;
-    const group = await this.settingsOf(groupId, wait);
+    const current = await this.settingsOf(groupId, wait).catch(nullOn('NOT_MEMBER', 'NO_SUCH_GROUP'));
+    // A folder outlasts its user's membership and its group, and then moves with the settings that it last read.
+    const known = current && !folder.predates(current) ? current : folder.view.progress.settings;
+    const group = known ?? (await this.settingsOf(groupId, wait));
     if (folder.predates(group)) throw new GroupReplaced(groupId);
     const movingFrom = remainingSources(folder.record, path);
     await this.#place(groupId, group, await requireDirectory(path), { mode, isArrived, movingFrom }, wait, folder);

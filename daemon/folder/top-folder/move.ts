@@ -1,7 +1,7 @@
 // `mt top_folder --move`: moves the folders of earlier top folders into the present one. Each engine moves its own
 // files and publishes nothing meanwhile, whereas a move by hand to another disk looks like a series of deletions.
 
-import { rmdirSync, statSync } from 'node:fs';
+import { readdirSync, rmdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../../codec/errors.ts';
 import { orNull } from '../../../codec/or-null.ts';
@@ -9,6 +9,8 @@ import { hasTopMarker } from '../../../codec/system/files/top-folder.ts';
 import { formatSize } from '../../../codec/text/size-text.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import { hasMarker } from '../disk/root.ts';
+import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import { type MoveSource, moveSourcesOf } from '../rules/settings.ts';
 import { availableBytesAt, bytesAt } from '../selective-sync/fit.ts';
 import type { Folder } from '../service/folder.ts';
 import { requireMovable } from '../service/move-check.ts';
@@ -49,9 +51,14 @@ export async function requireMovableTo(folders: readonly Folder[], top: string):
  * Starts the moves. A folder gets a new directory or its own copy, so that it publishes nothing that was there.
  * @returns the directories that are being left. @throws MtError
  */
-export function startMoves({ folders, modes }: ProvisionerDeps, top: string, wait: CallSettings): Promise<string[]> {
+export function startMoves(
+  { folders, modes }: ProvisionerDeps,
+  top: string,
+  wait: CallSettings,
+): Promise<MoveSource[]> {
   return folders.serialized(async () => {
-    const sources: string[] = [];
+    // An earlier move is retried at once, so that its last error is not taken for this command's.
+    for (const folder of folders.all) if (folder.record.movingFrom) await folders.update(folder, {});
     for (const folder of leftBehind(folders.all, top)) {
       const from = folder.record.path;
       const roots = folders.records.map(({ path }) => path);
@@ -62,14 +69,16 @@ export function startMoves({ folders, modes }: ProvisionerDeps, top: string, wai
         orNull(() => rmdirSync(to));
         throw error;
       }
-      sources.push(from);
     }
-    return sources;
+    return folders.all.flatMap(({ record }) => moveSourcesOf(record));
   });
 }
 
-/** Waits for the moves, and removes the emptied directories. @throws MtError if one fails; its engine retries it. */
-export async function finishMoves(folders: readonly Folder[], sources: readonly string[]): Promise<void> {
+/**
+ * Waits for the moves, and removes the emptied directories.
+ * @throws MtError if a move fails, which its engine then retries, or has left files behind.
+ */
+export async function finishMoves(folders: readonly Folder[], sources: readonly MoveSource[]): Promise<void> {
   for (const { engine, view, signal } of folders) {
     while (engine.isMoving) {
       await engine.nextChange(RECHECK_MS);
@@ -77,7 +86,18 @@ export async function finishMoves(folders: readonly Folder[], sources: readonly 
       if (engine.isMoving && view.failure) throw view.failure;
     }
   }
-  for (const path of sources) orNull(() => rmdirSync(path));
+  for (const { path } of sources) orNull(() => rmdirSync(path));
+  const remaining = sources.filter(({ path, isWhole }) => isWhole && hasEntries(path)).map(({ path }) => path);
+  if (remaining.length === 0) return;
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `The folders have moved, but files that changed meanwhile or could not be moved are still in ${remaining.join(', ')}`,
+    'They no longer sync there. Move them to the new place yourself.',
+  );
+}
+
+function hasEntries(directory: string): boolean {
+  return orNull(() => readdirSync(directory))?.some((name) => name !== PRIVATE_DIRECTORY) ?? false;
 }
 
 function copyIn(top: string, { record }: Folder): string | null {

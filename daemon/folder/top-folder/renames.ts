@@ -1,7 +1,7 @@
 // Follows the folders whose directories the user renames in the top folder, and records that for the announcement.
 
 import type { TopFolderStatus } from '../../../codec/control/top-folder-api.ts';
-import { nullOn } from '../../../codec/errors.ts';
+import { isMtError, nullOn } from '../../../codec/errors.ts';
 import type { CallSettings } from '../../network/trackers/client.ts';
 import type { Folder } from '../service/folder.ts';
 import { renamedPath } from './directories.ts';
@@ -17,10 +17,11 @@ export class Renames {
     this.#deps = deps;
   }
 
-  /** The latest rename of each folder that is still at that path. */
+  /** The latest rename of each folder that still syncs at that path. */
   get followed(): Rename[] {
     return this.#deps.folders.all.flatMap((folder) => {
       const rename = this.#latest.get(folder);
+      if (isMtError(folder.view.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) return [];
       return folder.record.isActive && rename?.path === folder.record.path ? rename : [];
     });
   }

@@ -14,6 +14,7 @@ import type { CallSettings } from '../../network/trackers/client.ts';
 import type { SettingsTable } from '../../storage/database/settings-table.ts';
 import { resembles } from '../core/arrival.ts';
 import { requireDirectory, requireWritableDirectory } from '../disk/root.ts';
+import type { MoveSource } from '../rules/settings.ts';
 import { candidatesIn } from './directories.ts';
 import { finishMoves, requireMovableTo, startMoves } from './move.ts';
 import {
@@ -114,7 +115,7 @@ export class TopFolder {
 
   /** Changes the setting, and provisions the groups. It returns after a requested move has ended. @throws MtError */
   async change({ path, askAboveBytes, isUnlessSet, isMove = false }: TopChange, wait: CallSettings): Promise<void> {
-    let sources: string[] = [];
+    let sources: MoveSource[] = [];
     await this.#serialized(async () => {
       await this.#deps.folders.active();
       const before = this.setting;

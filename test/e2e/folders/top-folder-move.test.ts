@@ -1,8 +1,13 @@
 // `mt top_folder --move` between real file systems. The group must see no change.
-import { existsSync } from 'node:fs';
+
+import { rejects } from 'node:assert/strict';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Folder } from '../../harness/folders.ts';
+import { finishMoves } from '../../../daemon/folder/top-folder/move.ts';
+import { Folder, manyFiles } from '../../harness/folders.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { safety } from '../../harness/safety.ts';
 import { testOrSkip } from '../../harness/skip.ts';
@@ -41,11 +46,31 @@ testOrSkip(
           for (const [path, text] of Object.entries(content)) safety.ok(after.read(path) === text, path);
           assert.not.ok(existsSync(before.path('data')));
           safety.equal(await after.ok('wait'), reached);
+
+          await withMount(ann.path('full'), 'size=100m,nr_inodes=100', async () => {
+            const other = new Folder(ann, 'lab', ann.path('full/other'));
+            other.write(manyFiles('junk', 75));
+            await ann.fails('DISK_FULL', 'top_folder', ann.path('full/Acme'), '--move');
+            other.remove('junk');
+            await ann.ok('top_folder', ann.path('full/Acme'), '--move');
+            safety.equal(await after.ok('wait'), reached);
+          });
         });
       });
     },
     { trackerCount: 1 },
   ),
 );
+
+test("a file that a synced folder's move has left behind is reported", async () => {
+  const path = mkdtempSync(join(tmpdir(), 'mt-move-'));
+  using _ = { [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
+  const finish = (isWhole: boolean) => finishMoves([], [{ path, inode: '1', isWhole }]);
+  mkdirSync(join(path, '.mt-kept'));
+  await finish(true);
+  writeFileSync(join(path, 'report'), 'saved during the move');
+  await finish(false);
+  await rejects(finish(true), { code: 'NEEDS_ATTENTION' });
+});
 
 test.run();

@@ -250,6 +250,34 @@ runSideBySide('top folder', [
     },
   },
   {
+    name: "--move publishes no earlier copy of a private file, and takes a former group's folder along",
+    run: async (scene) => {
+      const joy = await scene.member('joy');
+      const top = joy.path('Acme');
+      const target = joy.path('Disk');
+      const bobs = await team(scene.bob, 'present');
+      await admit(bobs, joy);
+      await admit(await team(scene.bob, 'former'), joy);
+      await topFolder(joy, top);
+      const before = await arrives(joy, 'present', join(top, 'present'));
+      await before.ok('ignore', '/secret', '--local');
+      before.write({ secret: 'first' });
+      await before.ok('wait');
+      // An interrupted move leaves such a copy too.
+      const after = new Folder(joy, 'present', join(target, 'present'));
+      cpSync(before.root, after.root, { recursive: true });
+      before.write({ secret: 'second' });
+      await topFolder(joy, target, '--move');
+      await joy.mt('wait', 'present');
+      safety.equal(await bobs.listed(), ['plan']);
+      assert.equal([after.read('secret'), (await after.status()).waiting?.length], ['second', 1]);
+
+      await (await arrives(joy, 'former', join(target, 'former'))).ok('leave_group');
+      await topFolder(joy, top, '--move');
+      assert.equal([namesIn(target), namesIn(join(top, 'former'))], [[], ['plan']]);
+    },
+  },
+  {
     name: 'mt wait --everyone waits for a folder that is in its first scan',
     run: async (scene) => {
       const [anns, bobs] = await scene.join();

@@ -16,6 +16,7 @@ import { untagStoredDirectory } from '../../../../codec/system/files/top-folder.
 import { conflictName } from '../../../base/system/conflict-name.ts';
 import { directoriesAbove } from '../../core/ancestors.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
 import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';
@@ -26,6 +27,7 @@ import type { MoveSource } from '../../rules/settings.ts';
 import { extrasTest } from '../bundles/contents.ts';
 import { renewIndex } from '../bundles/copies.ts';
 import { bundleStamp } from '../bundles/stamp.ts';
+import { coverAt } from '../private/mark.ts';
 import type { Loop } from '../round/loop.ts';
 import type { TaskQueue } from '../round/task-queue.ts';
 import type { MovePorts } from '../workspace/engine-ports.ts';
@@ -143,7 +145,10 @@ export class Relocation {
       const isBundle = base?.local.kind === 'bundle';
       if (await this.#mover.isInTheWay(diskPath)) {
         const isTaken = (other: string): boolean => Boolean(source.stat(other) ?? target.stat(other));
-        target.rename(diskPath, conflictName(diskPath, this.#space.conflictAuthor(), isTaken));
+        const copy = conflictName(diskPath, this.#space.conflictAuthor(), isTaken);
+        const isDirectory = target.stat(diskPath)?.kind === 'directory';
+        await this.#tasks.change(() => this.#keepPrivate(path, copy.normalize(), isDirectory));
+        target.rename(diskPath, copy);
       }
       if (stat.kind === 'directory' && !isBundle) {
         this.#mover.makeDirectory(diskPath, stat);
@@ -153,6 +158,18 @@ export class Relocation {
         if (stamp) this.#stamps.set(path, stamp);
       }
     }
+  }
+
+  /** Makes the conflict copy of a private or waiting entry wait for confirmation, if no rule covers its new name. */
+  async #keepPrivate(path: string, copy: string, isDirectory: boolean): Promise<void> {
+    const { disk, trees, exclusions, waitingEntries, groupId } = this.#space;
+    await disk.open();
+    const rules = this.#space.rules();
+    const isWaiting = waitingEntries.isMeanwhile(trees.get(path));
+    const rule = rules.ignoredBy(path, isDirectory) ?? (isWaiting ? MESSAGES.unconfirmedRule : null);
+    if (rule === null || rules.ignoredBy(copy, isDirectory) !== null) return;
+    const cover = coverAt(copy, isDirectory, { source: 'moved', rule });
+    exclusions.privateFiles.add(copy, isDirectory, [{ ...cover, groupId, isLost: true }]);
   }
 
   /** Moves only the group's files, as a keeper does, and leaves the entries of the new directory as they are. */
