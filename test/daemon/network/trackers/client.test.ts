@@ -3,8 +3,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import pino from 'pino';
 import { suite } from 'uvu';
-import { fingerprintOf, makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../../../codec/auth/identity.ts';
+import * as assert from 'uvu/assert';
+import {
+  fingerprintOf,
+  makeClusterKeyPem,
+  makeDaemonIdentity,
+  parseClusterKeyPem,
+} from '../../../../codec/auth/identity.ts';
 import { MtError } from '../../../../codec/errors.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import type { TrackerApi } from '../../../../codec/tracker/tracker-rpc.ts';
@@ -19,8 +26,6 @@ import { timed } from '../../../harness/budget.ts';
 import { failsWith } from '../../../harness/fails-with.ts';
 import { until } from '../../../harness/until.ts';
 import { CLUSTER_KEY, ScriptedTracker } from '../../scripted-tracker.ts';
-import pino from 'pino';
-import * as assert from 'uvu/assert';
 
 const test = suite('tracker-client');
 const SESSION = 'a'.repeat(32);
